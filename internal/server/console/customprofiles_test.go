@@ -81,7 +81,7 @@ func TestACustomerCreatesAndRotatesUnderADefaultCustomProfile(t *testing.T) {
 		const typed = " whsec_ with spaces\u00a0 "
 		b.sees(b.post(page+"/rotate", "overlap_hours", "1", "new_secret", typed), 200, "both the new and the previous secret")
 		signsWith(typed, first)
-		b.sees(b.post(page+"/rotate", "overlap_hours", "0"), 200, "This rotation had no overlap")
+		b.sees(b.post(page+"/rotate", "overlap_hours", "0"), 200, "Requests no longer use the previous secret")
 		last := b.secret()
 
 		b.sees(b.get(page+"/edit"), 200, "A new URL applies at once")

@@ -18,12 +18,14 @@ import (
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
 
-// follow runs one of the guide's commands after the one that connects a terminal.
-func (b *tab) follow(t *testing.T, command string) {
+// follow runs one of the guide's commands after the one that connects a terminal, and returns its output.
+func (b *tab) follow(t *testing.T, command string) string {
 	t.Helper()
-	if out, code := paste(t, nodetest.AdminKey, b.text("#guide-connect"), command); code != 0 {
+	out, code := paste(t, nodetest.AdminKey, b.text("#guide-connect"), command)
+	if code != 0 {
 		t.Fatalf("%s exited with %d, want 0:\n%s", command, code, out)
 	}
+	return out
 }
 
 func TestBrowserGuideLeadsToADeliveredEvent(t *testing.T) {
@@ -45,11 +47,11 @@ func TestBrowserGuideLeadsToADeliveredEvent(t *testing.T) {
 		b.wait(`!document.querySelector("#guide .note")`)
 
 		address := testkit.FreeAddr(t) // the suggested port may be in use on this machine
-		b.follow(t, strings.Replace(b.text("#guide-create"), "127.0.0.1:9000", address, 1))
+		created := b.follow(t, strings.Replace(b.text("#guide-create"), "127.0.0.1:9000", address, 1))
 		b.wait(`document.querySelector("#guide li.done")`)
 
 		var received testkit.Buffer
-		listen := terminal(t, "", "exec "+b.text("#guide-listen"))
+		listen := terminal(t, regexp.MustCompile(`whsec_\S+`).FindString(created), strings.Replace(b.text("#guide-listen"), "surehook listen", "exec surehook listen", 1))
 		listen.Stdout = &received
 		listen.Stderr = &received
 		if err := listen.Start(); err != nil {
@@ -67,6 +69,9 @@ func TestBrowserGuideLeadsToADeliveredEvent(t *testing.T) {
 			t.Errorf("curl printed %s, want one delivery", out)
 		}
 		testkit.WaitFor(t, waitTimeout, "both events to arrive", func() bool { return strings.Count(received.String(), "A-17") == 2 })
+		if strings.Contains(received.String(), "unchecked") {
+			t.Errorf("the receiver should verify signatures, but printed:\n%s", received.String())
+		}
 
 		b.open("/console/")
 		if ask[bool](b, `!!document.querySelector("#guide")`) {
@@ -168,4 +173,10 @@ func TestTheGuideStaysUntilAnEventIsDelivered(t *testing.T) {
 	s.publish(`{"type":"order.paid","tenant_id":"globex","data":{}}`)
 	s.until("the guide ends", func() bool { return strings.Contains(b.get(poll).Body, "Your first event was delivered") })
 	b.lacks(b.get("/console/"), `id="guide"`)
+}
+
+func TestTheGuidesReceiverAsksForTheSecret(t *testing.T) {
+	if got := guideCommand(lite(t).signIn(adminKey).get("/console/"), "listen"); !strings.Contains(got, "read -r SUREHOOK_SECRET") {
+		t.Errorf("the command is %q, want it to read the secret", got)
+	}
 }

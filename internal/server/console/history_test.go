@@ -96,3 +96,12 @@ func TestHistoryOfAReplay(t *testing.T) {
 		}
 	})
 }
+
+func TestHistoryListsEverythingThatOneSaveChanged(t *testing.T) {
+	s := lite(t)
+	id := s.hook(`{"url":"` + unusedURL + `"}`)
+	b, page := s.signIn(adminKey), "/console/endpoints/"+id
+	b.editEndpoint(page).submit("url", unusedURL+"/new", "header_name", "X-A", "header_value", "b")
+	s.rest("PATCH", "/v1/webhooks/"+id, `{"enabled":true,"paused":true,"description":"New"}`)
+	b.sees(b.get(page+"?tab=history"), 200, "URL changed. Deliveries were put on hold for a test. Also changed: headers.", "Enabled. Paused. Also changed: description.")
+}

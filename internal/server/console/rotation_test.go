@@ -126,3 +126,26 @@ func TestTheRotationFormFollowsTheProfile(t *testing.T) {
 		b.sees(b.get("/console/endpoints/"+id+"?tab=settings"), 200, want)
 	}
 }
+
+func TestAnEndedOverlapIsNeitherShownNorRevoked(t *testing.T) {
+	s := lite(t)
+	id := s.hook(`{"url":"` + unusedURL + `"}`)
+	b, api, page := s.signIn(adminKey), "/v1/webhooks/"+id, "/console/endpoints/"+id
+	s.rest("POST", api+"/rotate-secret", `{"overlap_hours":0.000001}`)
+	s.until("the overlap has ended", func() bool { return s.rest("GET", api, "")["previous_secret_until"] == nil })
+	b.lacks(b.get(page+"?tab=settings"), "Revoke previous secret", "signed with both")
+
+	before := s.rest("GET", api, "")
+	b.sees(b.post(page+"/revoke-previous", "sure", "yes"), 200, "no longer signs")
+	s.wantUnchanged("after the revocation", api, before)
+	b.lacks(b.get(page+"/history"), "revoked")
+}
+
+func TestAnInvalidSecretIsExplainedWithoutProfiles(t *testing.T) {
+	s := lite(t)
+	id := s.hook(`{"url":"` + unusedURL + `","tenant_id":"acme"}`)
+	b := s.portal("acme", "read", "webhooks:manage")
+	refused := b.post("/portal/endpoints/"+id+"/rotate", "overlap_hours", "1", "new_secret", "short")
+	b.sees(refused, 400, "must be whsec_ followed by")
+	b.lacks(refused, "custom profile", "signing:")
+}

@@ -59,7 +59,7 @@ func TestBrowserAnEndpointMoves(t *testing.T) {
 		b.see("Your new signing secret")
 		b.tick(`form[action$="/revoke-previous"] input[name="sure"]`)
 		b.press("Revoke previous secret")
-		b.told("Previous secret revoked")
+		b.told("The previous secret no longer signs")
 		b.press("Disable")
 		b.see("disabled manually")
 		missed := s.publish(`{"type":"order.paid","data":1}`)

@@ -53,8 +53,8 @@ func ListEndpoints(v *session.Visit, in endpoints.ListWebhooksRequest) (paging.L
 	return tables.MapItems(l, func(e endpoints.WebhookView) Endpoint { return Endpoint(e) }), err
 }
 
-// Delivery returns whether the endpoint queues and sends events, and why not. The view
-// does not say whether it is suspended, so the caller does.
+// Delivery returns whether the endpoint queues and sends events, and why not. A caller
+// that asks only about the endpoint's own settings passes false for suspended.
 func (e Endpoint) Delivery(suspended bool) endpointstate.State {
 	return endpointstate.Decide(endpointstate.Facts{
 		Enabled:        e.Enabled,
@@ -74,11 +74,13 @@ func (e Endpoint) Active() bool {
 
 // State returns the endpoint's state in one word.
 func (e Endpoint) State() string {
-	switch state := e.Delivery(false); {
+	switch state := e.Delivery(e.Held); {
 	case !state.Replays:
 		return "disabled"
 	case state.Has(endpointstate.Paused):
 		return "paused"
+	case state.Has(endpointstate.Suspended):
+		return "held"
 	case e.Failures() > 0:
 		return "failing"
 	case e.Pulled(): // an inbox has no receiver that could fail

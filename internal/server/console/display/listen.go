@@ -10,8 +10,9 @@ import (
 	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
-// ListenCommand returns a command that receives the endpoint's requests. It is empty unless the
-// URL is plain HTTP on the server's own machine, with a built-in profile.
+// ListenCommand returns a command that receives and verifies the endpoint's requests. It is empty
+// unless the URL is plain HTTP on the server's own machine, with a built-in profile. It asks for
+// the signing secret, which so stays out of the shell's history and the process list.
 func (e Endpoint) ListenCommand() string {
 	if e.Destination != nil || e.CustomProfile() {
 		return ""
@@ -20,7 +21,7 @@ func (e Endpoint) ListenCommand() string {
 	if address == "" {
 		return ""
 	}
-	command := "surehook listen --addr " + shell.Arg(address)
+	command := "printf 'Signing secret: '; read -r SUREHOOK_SECRET; export SUREHOOK_SECRET; surehook listen --addr " + shell.Arg(address)
 	if e.Scheme() == "purple-wolf" {
 		command += " --scheme purple-wolf"
 	}

@@ -21,8 +21,7 @@ func (e Endpoint) ResolvedProfile() *profiles.Profile {
 // ProfileMissing reports that the endpoint's custom profile does not exist, which holds its deliveries.
 func (e Endpoint) ProfileMissing() bool { return e.CustomProfile() && e.ProfileDefinition == nil }
 
-// Sends reports whether the endpoint's due deliveries are sent. The view does not say whether
-// it is suspended, so the caller does.
+// Sends reports whether the endpoint's due deliveries are sent. See Delivery for suspended.
 func (e Endpoint) Sends(suspended bool) bool {
 	return e.Delivery(suspended).Sends() && !e.ProfileMissing()
 }

@@ -54,7 +54,7 @@ var codes = glossary{
 	"tls":                {"The TLS handshake failed.", "Check that the certificate is trusted, has not expired, matches the hostname and includes its intermediate certificates."},
 	"connect":            {"The connection failed or closed before a response.", "Check that the receiver is running, listens on this port and is not blocked by a firewall."},
 	"redirect":           {"The receiver returned a redirect.", "Redirects are not followed. Change the endpoint’s URL to the redirect target."},
-	"status_4xx":         {"The receiver rejected the request.", "Check the response body. If signature verification failed, check the signing secret and verify the raw request body. After a 413, raise the receiver’s size limit."},
+	"status_4xx":         {"The receiver rejected the request.", "Check the response body. If signature verification failed, check the signing secret and verify the raw request body."},
 	"status_410":         {"The receiver asked to stop deliveries.", "Enable the endpoint when the receiver accepts requests again."},
 	"status_429":         {"The receiver is rate limiting requests.", "Set a rate limit on the endpoint, or raise the receiver’s limit."},
 	"status_5xx":         {"The receiver returned a server error.", "Check the response body and the receiver’s logs."},
@@ -109,6 +109,9 @@ func Funcs(portal bool) template.FuncMap {
 		if name == "dead" {
 			return "failed"
 		}
+		if name == "held" {
+			return "on hold"
+		}
 		if name == "unproven" {
 			return "no deliveries yet"
 		}
@@ -145,8 +148,22 @@ func (g glossary) cause(code any, status int) string {
 	return strings.TrimSpace(strings.ToLower(first) + " " + rest)
 }
 
-// advice says what to do about it.
-func (g glossary) advice(code any) string { return g[fmt.Sprint(code)].Then }
+const checkURLAdvice = "Check the endpoint’s URL, and that the receiver has a route for its path and HTTP method."
+
+// adviceForStatuses replaces the general advice for a rejected request.
+var adviceForStatuses = map[int]string{
+	http.StatusNotFound:              checkURLAdvice,
+	http.StatusMethodNotAllowed:      checkURLAdvice,
+	http.StatusRequestEntityTooLarge: "Raise the receiver’s size limit.",
+}
+
+// advice says what to do about an outcome. status is 0 if there was no response.
+func (g glossary) advice(code any, status int) string {
+	if specific, ok := adviceForStatuses[status]; ok && fmt.Sprint(code) == "status_4xx" {
+		return specific
+	}
+	return g[fmt.Sprint(code)].Then
+}
 
 // adviceForTests replaces advice that assumes a delivery, because a test has none to replay.
 var adviceForTests = map[string]string{
@@ -158,8 +175,8 @@ var adviceForTests = map[string]string{
 }
 
 // testAdvice says what to do after a failed test.
-func (g glossary) testAdvice(code any) string {
-	return cmp.Or(adviceForTests[fmt.Sprint(code)], g.advice(code))
+func (g glossary) testAdvice(code any, status int) string {
+	return cmp.Or(adviceForTests[fmt.Sprint(code)], g.advice(code, status))
 }
 
 const checkDestination = "Check the URL, the region and the permissions of the credentials."
@@ -179,9 +196,9 @@ var adviceForDestinations = map[string]string{
 
 // destinationAdvice says what to do if an attempt has no explanation from the destination.
 func (g glossary) destinationAdvice(code any, test bool) string {
-	general := g.advice(code)
+	general := g.advice(code, 0)
 	if test {
-		general = g.testAdvice(code)
+		general = g.testAdvice(code, 0)
 	}
 	return cmp.Or(adviceForDestinations[fmt.Sprint(code)], general)
 }

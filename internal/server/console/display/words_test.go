@@ -3,6 +3,7 @@ package display
 import (
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 
 	"github.com/surehook/surehook/internal/service/history"
@@ -42,6 +43,14 @@ func TestPhasesOfASilentReceiver(t *testing.T) {
 		each := Attempt{HTTPStatus: status, Phases: history.Phases{WaitMS: 2000}}.Spent().Each()
 		if len(each) != 1 || each[0].Said() != want {
 			t.Errorf("%d: %+v", status, each)
+		}
+	}
+}
+
+func TestAdviceForARejectedRequestFitsItsStatus(t *testing.T) {
+	for status, want := range map[int]string{404: "URL", 413: "size limit", 401: "signing secret"} {
+		if got := codes.testAdvice("status_4xx", status); !strings.Contains(got, want) {
+			t.Errorf("the advice for %d is %q, want it to mention %q", status, got, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package endpoints
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/url"
@@ -163,25 +164,47 @@ func (d auditEntry) moment() historyEntry {
 		m.What = "Replay started."
 	case d.Action == "webhook.replay":
 		m.What = "Past events were replayed."
-	case slices.Contains(x.Changed, "url") && !x.URLApplied:
-		m.Class, m.What = "warn", "URL changed. Deliveries were put on hold for a test."
-	case x.Reason == surehook.ReasonURLChanged && slices.Contains(x.Changed, "destination"):
-		m.Class = "warn"
-		m.What = "Destination changed. Deliveries were put on hold for a test."
-	case x.Enabled != nil && *x.Enabled:
-		m.Class, m.What = "good", "Enabled."
-	case x.Enabled != nil:
-		m.Class, m.What = "bad", "Disabled."
-	case x.Paused != nil && *x.Paused:
-		m.Class, m.What = "warn", "Paused."
-	case x.Paused != nil:
-		m.Class, m.What = "good", "Resumed."
-	case len(x.Changed) > 0:
-		m.What = "Changed: " + settingLabels(x.Changed) + "."
 	default:
-		m.What = "Settings changed."
+		m.Class, m.What = d.describeUpdate()
 	}
 	return m
+}
+
+// describeUpdate lists everything that an update changed. The class is that of the first change of state.
+func (d auditEntry) describeUpdate() (class, what string) {
+	x := d.Facts
+	var sentences []string
+	settings := slices.Clone(x.Changed) // those that no sentence mentions yet
+	say := func(kind, sentence string, mentioned ...string) {
+		class = cmp.Or(class, kind)
+		sentences = append(sentences, sentence)
+		settings = slices.DeleteFunc(settings, func(name string) bool { return slices.Contains(mentioned, name) })
+	}
+	switch {
+	case x.Enabled != nil && *x.Enabled:
+		say("good", "Enabled.", "enabled")
+	case slices.Contains(x.Changed, "url") && !x.URLApplied:
+		say("warn", "URL changed. Deliveries were put on hold for a test.", "url", "enabled")
+	case x.Reason == surehook.ReasonURLChanged && slices.Contains(x.Changed, "destination"):
+		say("warn", "Destination changed. Deliveries were put on hold for a test.", "destination", "enabled")
+	case x.Enabled != nil:
+		say("bad", "Disabled.", "enabled")
+	}
+	switch {
+	case x.Paused == nil:
+	case *x.Paused:
+		say("warn", "Paused.", "paused")
+	default:
+		say("good", "Resumed.", "paused")
+	}
+	switch {
+	case len(settings) == 0:
+	case len(sentences) == 0:
+		sentences = append(sentences, "Changed: "+settingLabels(settings)+".")
+	default:
+		sentences = append(sentences, "Also changed: "+settingLabels(settings)+".")
+	}
+	return class, cmp.Or(strings.Join(sentences, " "), "Settings changed.")
 }
 
 // outages are the times in which most attempts failed. Hours without an attempt belong

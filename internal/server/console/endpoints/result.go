@@ -64,13 +64,3 @@ func ShowCreated(v *session.Visit, e display.Endpoint, secret string, test bool)
 	}
 	return showResult(v, e.ID, query, r)
 }
-
-// ListenCommand is the endpoint's, after a prompt for the signing secret. The prompt keeps the
-// secret out of the shell's history and the process list.
-func (p Page) ListenCommand() string {
-	command := p.Endpoint.ListenCommand()
-	if command == "" {
-		return ""
-	}
-	return "printf 'Signing secret: '; read -r SUREHOOK_SECRET; export SUREHOOK_SECRET; " + command
-}

@@ -12,7 +12,7 @@ var Notes = map[string]string{
 	"deleted":     "Deleted.",
 	"rotated":     "Signing secret rotated.",
 	"secondary":   "The secondary signature now uses the new signing secret.",
-	"revoked":     "Previous secret revoked.",
+	"revoked":     "The previous secret no longer signs requests.",
 	"key":         "API key revoked.",
 	"offboarded":  "Tenant offboarded. Its keys, sessions and endpoints have ended. To remove its data too, erase its events below.",
 	"erased":      "The tenant’s events are erased. To remove its name and contacts too, delete the tenant below.",
