@@ -19,7 +19,7 @@ func TestFormsAndFiltersAreCheckedLikeRequests(t *testing.T) {
 		page + "?http_status=1000": "must be at most 999", "/console/endpoints?state=+": "must be one of", "/console/events?status=x": "must be one of"} {
 		b.sees(b.get(path), http.StatusBadRequest, want)
 	}
-	b.sees(b.get("/console/endpoints?state=+HEALTHY"), http.StatusOK, page)
+	b.sees(b.get("/console/endpoints?scope=+PLATFORM"), http.StatusOK, page)
 	for want, form := range map[string][]string{
 		"must not be empty":        {"/console/keys", "permissions", "read", "tenant_id", " "},
 		"is invalid":               {"/console/tenants", "id", ".."},

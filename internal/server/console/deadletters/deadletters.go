@@ -31,6 +31,7 @@ type page struct {
 	Chosen  []string // the dead letters that were selected in the submitted form
 
 	Failing []display.Endpoint // some of the failing endpoints, if the list is empty
+	Tenants []display.TenantSuggestion
 }
 
 // maxFailing limits the failing endpoints that an empty list names.
@@ -118,7 +119,12 @@ func render(v *session.Visit, status int, p page) error {
 		return v.ShowAs(http.StatusBadRequest, "letters.html", p)
 	}
 	in.Listing = v.Listing(tables.Rows)
-	if p.List, err = display.ListDeadLetters(v, in); err != nil {
+	p.List, err = display.ListDeadLetters(v, in)
+	if refused, ok := forms.InvalidInput(err); ok && (refused.Status == http.StatusBadRequest || refused.Status == http.StatusNotFound) {
+		p.Problem = refused.Detail // 404 means an unknown endpoint
+		return v.ShowAs(refused.Status, "letters.html", p)
+	}
+	if err != nil {
 		return err
 	}
 	p.More = tables.More(p.Query, p.Next)
@@ -128,6 +134,7 @@ func render(v *session.Visit, status int, p page) error {
 			return err
 		}
 		p.Failing = failing.Items
+		p.Tenants = display.SuggestTenants(v, p.Query)
 	}
 	return v.ShowAs(status, "letters.html", p)
 }

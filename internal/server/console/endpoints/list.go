@@ -17,21 +17,26 @@ import (
 // listPage lists endpoints.
 type listPage struct {
 	paging.List[display.EndpointRow]
-	Query url.Values
-	More  string
+	Query   url.Values
+	More    string
+	Tenants []display.TenantSuggestion
 }
 
 func list(v *session.Visit) error {
 	shown := forms.Only(v.R.URL.Query(), "search", "state", "tenant_id", "partner_id", "scope")
 	l, err := display.ListEndpointRows(v, endpoints.ListWebhooksRequest{Listing: v.Listing(tables.Rows), Search: shown.Get("search"), State: forms.Choice(shown.Get("state")),
-		TenantID: shown.Get("tenant_id"), PartnerID: shown.Get("partner_id"), Scope: forms.Choice(shown.Get("scope"))})
+		TenantID: shown.Get("tenant_id"), PartnerID: shown.Get("partner_id"), Scope: forms.Choice(shown.Get("scope")), Proven: true})
 	if err != nil {
 		return err
 	}
 	if shown.Get("state") == "failing" {
 		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending, a.Pending) })
 	}
-	return v.Show("endpoints.html", listPage{l, shown, tables.More(shown, l.Next)})
+	p := listPage{List: l, Query: shown, More: tables.More(shown, l.Next)}
+	if len(l.Items) == 0 {
+		p.Tenants = display.SuggestTenants(v, shown)
+	}
+	return v.Show("endpoints.html", p)
 }
 
 // TenantIDs lists the tenants that the page names.

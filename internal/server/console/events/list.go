@@ -28,6 +28,7 @@ type listPage struct {
 	Days    int  // how long events are kept; 0: forever, or unknown
 
 	MoreTenants bool // more tenants share the ID than are listed
+	Tenants     []display.TenantSuggestion
 	Elsewhere   *display.Elsewhere
 	Refused     []display.Refused // set if a search found no event
 }
@@ -36,7 +37,7 @@ func list(v *session.Visit) error {
 	given := v.R.URL.Query()
 	given.Set("search", strings.TrimSpace(given.Get("search")))
 	if id := strings.TrimSpace(given.Get("id")); id != "" {
-		return findEvent(v, id, given.Get("tenant_id"))
+		return findEvent(v, id, forms.Only(given, "tenant_id").Get("tenant_id"))
 	}
 	shown := forms.Only(given, "search", "tenant_id", "type", "subject", "webhook_id", "status", "since", "until")
 	p := listPage{Query: shown, Menu: display.EndpointMenu(v, shown.Get("webhook_id"))}
@@ -73,6 +74,9 @@ func list(v *session.Visit) error {
 				return err
 			}
 		}
+	}
+	if len(p.Items) == 0 {
+		p.Tenants = display.SuggestTenants(v, shown)
 	}
 	p.More = tables.More(shown, p.Next)
 	return v.ShowAs(status, "events.html", p)
