@@ -21,6 +21,7 @@ import (
 type troubled struct {
 	storage.Store
 	full atomic.Bool
+	down atomic.Bool // sessions cannot be read
 	hold atomic.Pointer[chan struct{}]
 }
 
@@ -29,6 +30,13 @@ func (s *troubled) UpdateTenant(ctx context.Context, id string, change func(*sur
 		return nil, surehook.Errorf(surehook.Unavailable, "the disk is full")
 	}
 	return s.Store.UpdateTenant(ctx, id, change, a)
+}
+
+func (s *troubled) Session(ctx context.Context, hash []byte) (*storage.Session, error) {
+	if s.down.Load() {
+		return nil, surehook.Errorf(surehook.Unavailable, "the database is unreachable")
+	}
+	return s.Store.Session(ctx, hash)
 }
 
 func (s *troubled) KeyByHash(ctx context.Context, hash []byte) (*storage.APIKey, error) {
@@ -108,6 +116,18 @@ func TestFormsOutliveTrouble(t *testing.T) {
 	b.sees(p, http.StatusServiceUnavailable, "the disk is full", `value="Acme Ltd"`)
 	store.full.Store(false)
 	b.sees(b.again(p), 200, "Acme Ltd")
+}
+
+func TestAFormKeptDuringAnOutageIsAcceptedAtOnce(t *testing.T) {
+	store, s := trouble(t)
+	b := s.signIn(adminKey)
+	store.down.Store(true)
+	p := b.post("/console/tenants", "id", "acme", "name", "Acme Ltd")
+	stranger := b.do("POST", "/console/tenants", url.Values{"form": {"of another session"}, "id": {"other"}})
+	b.sees(p, http.StatusServiceUnavailable, "Resubmit")
+	store.down.Store(false)
+	b.sees(b.again(p), http.StatusOK, "Acme Ltd")
+	b.sees(b.again(stranger), http.StatusForbidden, "in a different session")
 }
 
 // Keys that are tried at once are as many as those that are tried one by one.

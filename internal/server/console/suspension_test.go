@@ -2,6 +2,8 @@ package console_test
 
 import (
 	"fmt"
+	"net/http"
+	"net/url"
 	"testing"
 )
 
@@ -15,14 +17,14 @@ func TestATenantsQuotaIsEditedAndKept(t *testing.T) {
 		}
 	}
 	save := func(events, bytes string) answer {
-		return b.post("/console/tenants", "id", "acme", "old_id", "acme", "old_quota.events_per_day", "5",
-			"quota.events_per_day", events, "quota.bytes_per_day", bytes)
+		return b.formIn(b.get("/console/tenants/acme"), "name").submit("quota.events_per_day", events, "quota.bytes_per_day", bytes)
 	}
 	s.rest("PUT", "/v1/tenants/acme", `{"quota":{"events_per_day":5}}`)
-	b.sees(b.get("/console/tenants/acme"), 200, `name="old_quota.events_per_day" value="5"`)
+	stale := b.formIn(b.get("/console/tenants/acme"), "name")
 	s.rest("PUT", "/v1/tenants/acme", `{"quota":{"events_per_day":6}}`)
-	save("5", "")
-	wantQuota("saving an unedited form", "map[events_per_day:6]")
+	stale.submit("quota.deliveries_per_day", "9")
+	wantQuota("saving a stale form", "map[deliveries_per_day:9 events_per_day:6]")
+	b.formIn(b.get("/console/tenants/acme"), "name").submit("quota.deliveries_per_day", "")
 	b.sees(save("many", ""), 400, "must be a whole number")
 	b.sees(save("-1", ""), 400, "must be at least 0")
 	save("0", "2KiB")
@@ -36,11 +38,14 @@ func TestATenantIsSuspendedAndOffboardedInTheConsole(t *testing.T) {
 	b := s.signIn(adminKey)
 	endpoint := "/console/endpoints/" + s.hook(`{"tenant_id":"acme","url":"http://127.0.0.1:9/in"}`)
 	portal := s.portal("acme", "read")
-	b.post("/console/tenants", "id", "acme", "old_id", "acme", "status", "suspended")
+	b.post("/console/tenants/acme", "status", "suspended")
 	b.sees(b.get("/console/tenants/acme"), 200, "This tenant is suspended", `value="active">Resume`)
 	b.sees(b.get(endpoint), 200, "This endpoint’s tenant is suspended")
 	portal.sees(portal.get("/portal/endpoints"), 403, "this tenant is suspended")
-	b.post("/console/tenants", "id", "acme", "old_id", "acme", "status", "active")
+	list := b.get("/console/endpoints")
+	b.sees(list, 200, ">on hold<")
+	b.lacks(list, "no deliveries yet")
+	b.post("/console/tenants/acme", "status", "active")
 	portal.sees(portal.get("/portal/endpoints"), 200)
 
 	b.sees(b.post("/console/tenants/acme/offboard"), 400)
@@ -85,9 +90,29 @@ func TestATenantWithAnOddIDIsManagedInTheConsole(t *testing.T) {
 		endpoint := s.hook(`{"tenant_id":"` + id + `","url":"http://127.0.0.1:9/in"}`)
 		b.sees(b.get("/console/endpoints/"+endpoint), 200, `href="`+page+`"`)
 		b.sees(b.get(page), 200, endpoint)
-		b.post("/console/tenants", "id", id, "old_id", id, "status", "suspended")
+		b.post(page, "status", "suspended")
 		b.sees(b.get(page), 200, "This tenant is suspended", `action="`+page+`/offboard"`)
 		b.post(page+"/offboard", "sure", "yes")
 		b.sees(b.get(page), 200, "This tenant has no endpoints")
+	}
+}
+
+func TestASuspendedTenantsUserCanSignOut(t *testing.T) {
+	s := lite(t)
+	sessions := map[string]*browser{"/console": s.signIn(s.key("acme", "read")), "/portal": s.portal("acme", "read")}
+	s.rest("PUT", "/v1/tenants/acme", `{"status":"suspended"}`)
+	for base, b := range sessions {
+		if got := b.do("GET", base+"/trouble", nil, "HX-Request", "true").Header.Get("HX-Refresh"); got != "true" {
+			t.Errorf("%s: HX-Refresh is %q, want an open page to reload", base, got)
+		}
+		b.sees(b.do("POST", base+"/logout", url.Values{"form": {"wrong"}}), http.StatusForbidden, "another site or session")
+		b.sees(b.get(base+"/"), http.StatusForbidden, "this tenant is suspended", "Sign out")
+		b.post(base + "/logout")
+	}
+	s.rest("PUT", "/v1/tenants/acme", `{"status":"active"}`)
+	for base, b := range sessions {
+		if got := b.get(base + "/").URL.Path; got != base+"/login" {
+			t.Errorf("the overview leads to %s, want the session to have ended", got)
+		}
 	}
 }

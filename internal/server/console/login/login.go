@@ -37,13 +37,7 @@ func (s *signIn) loginRoutes() {
 			s.over(w, r)
 		}
 	})
-	s.Post("/logout", nil, func(v *session.Visit) error {
-		if err := v.Logins.End(v.R.Context(), v.Session); err != nil {
-			return err
-		}
-		v.SetCookie(v.W, "", 0)
-		return v.Redirect("/login?done=" + signedOut)
-	})
+	s.Public("POST", "/logout", func(w http.ResponseWriter, r *http.Request) { s.SignOut(w, r, "/login?done="+signedOut) })
 	if s.Portal() {
 		s.Public("GET", "/open", s.showLink)
 		s.Public("POST", "/open", s.takeLink)
@@ -135,6 +129,18 @@ func (s *signIn) over(w http.ResponseWriter, r *http.Request) {
 	s.Render(w, r, http.StatusUnauthorized, "portal-over.html", r.Header.Get("Sec-Fetch-Dest") == "iframe")
 }
 
+// refuseLink responds to a link that is used up or has expired. It offers the browser's session, but
+// does not enter it, because the link may have been another tenant's.
+func (s *signIn) refuseLink(w http.ResponseWriter, r *http.Request) {
+	if r.Header.Get("Sec-Fetch-Dest") != "iframe" {
+		if current, ok := s.CurrentPortal(w, r); ok {
+			s.Render(w, r, http.StatusUnauthorized, "portal-used.html", current)
+			return
+		}
+	}
+	s.over(w, r)
+}
+
 // takeLink makes a link into a session. The link is gone with it.
 func (s *signIn) takeLink(w http.ResponseWriter, r *http.Request) {
 	if s.Origin.Check(r) != nil {
@@ -148,7 +154,7 @@ func (s *signIn) takeLink(w http.ResponseWriter, r *http.Request) {
 	case err == nil:
 		s.EnterPortal(w, r, login)
 	case code == surehook.NotFound, code == surehook.Unauthorized:
-		s.over(w, r)
+		s.refuseLink(w, r)
 	default:
 		s.Refuse(w, r, err)
 	}

@@ -29,11 +29,7 @@ func (s *Site) cookie() string {
 // another site is the one case in which a cookie goes along with requests from
 // there; the forms' own token stands behind it.
 func (s *Site) SetCookie(w http.ResponseWriter, token string, lasts time.Duration) {
-	s.writeCookie(w, s.cookie(), token, lasts)
-}
-
-func (s *Site) writeCookie(w http.ResponseWriter, name, token string, lasts time.Duration) {
-	s.writeCookieAt(w, s.Base, name, token, lasts)
+	s.writeCookieAt(w, s.Base, s.cookie(), token, lasts)
 }
 
 func (s *Site) writeCookieAt(w http.ResponseWriter, path, name, token string, lasts time.Duration) {
@@ -76,6 +72,23 @@ func (s *Site) portalCookie(r *http.Request, login signin.Login) string {
 // openVisit opens a request's session. Live numbers that a page fetches by itself don't
 // keep a session that nobody uses.
 func (s *Site) openVisit(w http.ResponseWriter, r *http.Request) (*Visit, error) {
+	v, err := s.findVisit(w, r)
+	if err != nil {
+		return nil, err
+	}
+	if err := v.authenticate(); err != nil {
+		return nil, err
+	}
+	if r.Header.Get("X-Surehook-Live") == "" && r.Pattern != "GET "+s.Base+"/live" {
+		if err := s.Logins.Touch(r.Context(), v.Session); err != nil {
+			s.Log.Warn("failed to record session activity", "session_id", v.Session.ID, "error", err)
+		}
+	}
+	return v, nil
+}
+
+// findVisit finds a request's session. The visit cannot call the service until it is authenticated.
+func (s *Site) findVisit(w http.ResponseWriter, r *http.Request) (*Visit, error) {
 	token, form := s.readCookie(r)
 	n, err := s.Logins.Find(r.Context(), s.kind, token)
 	if err != nil {
@@ -85,16 +98,7 @@ func (s *Site) openVisit(w http.ResponseWriter, r *http.Request) (*Visit, error)
 	if r, err = s.bindTenant(r, n); err != nil {
 		return nil, err
 	}
-	v := &Visit{Site: s, W: w, R: r, Session: n, token: token, form: form, tagged: tagged}
-	if err := v.authenticate(); err != nil {
-		return nil, err
-	}
-	if r.Header.Get("X-Surehook-Live") == "" && r.Pattern != "GET "+s.Base+"/live" {
-		if err := s.Logins.Touch(r.Context(), n); err != nil {
-			s.Log.Warn("failed to record session activity", "session_id", n.ID, "error", err)
-		}
-	}
-	return v, nil
+	return &Visit{Site: s, W: w, R: r, Session: n, token: token, form: form, tagged: tagged}, nil
 }
 
 // authenticate finds the session's current permissions, and starts a new count against

@@ -35,7 +35,8 @@ func LinkLook(q url.Values) layout.Look {
 	return l
 }
 
-// The return URL has its own cookie, which outlives the session.
+// The return URL has its own cookie, which outlives the session. Its path is that of one tenant's
+// pages, so it also outlives a link for another tenant.
 const (
 	returnCookie   = "surehook_portal_return"
 	returnLifetime = 30 * 24 * time.Hour
@@ -65,16 +66,14 @@ func (s *Site) returnURL(r *http.Request) string {
 func (s *Site) saveReturnURL(w http.ResponseWriter, r *http.Request) error {
 	returnURL := s.linkReturnURL(r)
 	if returnURL == "" {
-		if _, err := r.Cookie(returnCookie); err == nil {
-			s.writeCookie(w, returnCookie, "", 0)
-		}
+		s.writeCookieAt(w, s.LinkBase(r), returnCookie, "", 0)
 		return nil
 	}
 	sealed, err := s.Service.SignIn.SealReturnURL(returnURL, requestTag(r))
 	if err != nil {
 		return err
 	}
-	s.writeCookie(w, returnCookie, sealed, returnLifetime)
+	s.writeCookieAt(w, s.LinkBase(r), returnCookie, sealed, returnLifetime)
 	return nil
 }
 
@@ -87,4 +86,20 @@ func (s *Site) EnterPortal(w http.ResponseWriter, r *http.Request, login signin.
 	}
 	page, _ := signin.PortalPage(r.PostForm.Get("next"))
 	http.Redirect(w, r, s.LinkBase(r)+page, http.StatusSeeOther) //nolint:gosec // a path of this site
+}
+
+// OpenPortal is a portal session that a browser has.
+type OpenPortal struct {
+	Tenant string // as its pages name it
+	Home   string // the path of its first page
+}
+
+// CurrentPortal returns the request's session, if it has a valid one.
+func (s *Site) CurrentPortal(w http.ResponseWriter, r *http.Request) (OpenPortal, bool) {
+	v, err := s.openVisit(w, r)
+	if err != nil {
+		return OpenPortal{}, false
+	}
+	id := v.Session.Tenant
+	return OpenPortal{Tenant: cmp.Or(v.tenantLabels(nil)[id], id), Home: s.LinkBase(v.R) + "/"}, true
 }

@@ -19,6 +19,7 @@ import (
 // from, so this is the only copy of the user's input.
 type kept struct {
 	To     string
+	Token  string // the submitted CSRF token, for a page that has no session to take one from
 	Fields []keptField
 }
 
@@ -35,7 +36,8 @@ func (s *Site) keep(r *http.Request) *kept {
 	k, typed := &kept{To: s.LinkBase(r) + strings.TrimPrefix(r.URL.RequestURI(), s.Base)}, false
 	for _, name := range slices.Sorted(maps.Keys(r.PostForm)) {
 		switch name {
-		case "form": // the session's CSRF token
+		case "form":
+			k.Token = r.PostForm.Get(name)
 			continue
 		case "secret", "key", "token", "client_secret", "password", "private_key": // no page may contain these
 			return nil
@@ -98,7 +100,11 @@ func (v *Visit) ShowAs(status int, name string, data any) error {
 
 // Part responds with a part of a page.
 func (v *Visit) Part(page, name string, data any) error {
-	return v.write(v.W, http.StatusOK, page, name, v.sessionView(data))
+	x := v.sessionView(data)
+	if _, ok := data.(tenantLister); ok {
+		x.TenantLabels = v.tenantLabels(data)
+	}
+	return v.write(v.W, http.StatusOK, page, name, x)
 }
 
 // Render responds with a page to a visitor without a session.
@@ -110,6 +116,9 @@ func (s *Site) Render(w http.ResponseWriter, r *http.Request, status int, name s
 
 // write renders the whole page before it sends any of it, because a partial page would hide the error.
 func (s *Site) write(w http.ResponseWriter, status int, page, name string, x layout.View) error {
+	if status >= http.StatusBadRequest {
+		x.Done = "" // the URL's note is about a change that succeeded
+	}
 	var b bytes.Buffer
 	if err := s.Pages.Execute(&b, page, name, x); err != nil {
 		return err
@@ -126,8 +135,9 @@ type errorPage struct {
 	Title     string
 	Detail    string
 	RequestID string
-	Kept      *kept // the submitted form, if it can be submitted again
-	SignIn    bool  // the user must sign in before submitting it
+	Kept      *kept  // the submitted form, if it can be submitted again
+	SignIn    bool   // the user must sign in before submitting it
+	SignOut   string // the CSRF token of a session that is refused, and can only be ended
 
 	Verdict *verdict.Card // set if the store is unavailable
 }

@@ -11,6 +11,7 @@ import (
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/server/console/kit/layout"
 	"github.com/surehook/surehook/internal/server/theme"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/operation"
 )
 
@@ -30,6 +31,10 @@ func (s *Site) Portal() bool { return s.kind == storage.SessionPortal }
 func (s *Site) outside(w http.ResponseWriter, r *http.Request, err error) {
 	if errors.Is(err, errSessionReplaced) {
 		s.replaced(w, r)
+		return
+	}
+	if errors.Is(err, access.ErrTenantSuspended) {
+		s.suspended(w, r, err)
 		return
 	}
 	if surehook.CodeOf(err) != surehook.Unauthorized {
