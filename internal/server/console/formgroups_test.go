@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"slices"
 	"testing"
+
+	"github.com/chromedp/chromedp"
 )
 
 var openGroup = regexp.MustCompile(`id="([a-z]+)-group" open`)
@@ -71,4 +73,20 @@ func TestAPortalWithoutLimitsAndFormatsKeepsThem(t *testing.T) {
 		t.Errorf("the settings are %s, want %s as before", after, before)
 	}
 	b.sees(b.post(home+"endpoints", "url", unusedURL), http.StatusOK, "Endpoint created")
+}
+
+func TestBrowserARefusedFormOpensAtItsError(t *testing.T) {
+	t.Parallel()
+	s := lite(t)
+	id := s.hook(`{"url":"` + unusedURL + `","description":"Two\nlines"}`)
+	b := s.tab(t)
+	b.signIn(adminKey)
+	b.do(chromedp.EmulateViewport(375, 600))
+	b.open("/console/endpoints/" + id + "/edit")
+	s.rest("PATCH", "/v1/webhooks/"+id, `{"limits":{"attempts":3}}`)
+	b.run(`document.querySelector("#attempts").value = "4"`)
+	b.press("Save")
+	b.wait(`document.activeElement.id === "attempts" && document.querySelector("form .wrong").getBoundingClientRect().bottom < innerHeight`)
+	b.looks("a form with a conflict", "form-conflict", true)
+	b.quiet()
 }

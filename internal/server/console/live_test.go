@@ -142,3 +142,36 @@ func TestLiveNumbersAreShared(t *testing.T) {
 		})
 	})
 }
+
+func TestAnOutageLetsThePageReconnect(t *testing.T) {
+	store, s := trouble(t)
+	_, news := s.signIn(adminKey).live(t.Context())
+	next(t, news, "event: numbers")
+	store.down.Store(true)
+	for event := range news {
+		if strings.Contains(event, "event: over") {
+			t.Error("the stream told the page not to reconnect")
+		}
+	}
+}
+
+func TestBrowserOverviewFollowsAnOutageAndNewFailures(t *testing.T) {
+	findBrowser(t)
+	t.Parallel()
+	store, s := trouble(t)
+	s.rest("PUT", "/v1/tenants/acme", `{"name":"Acme Ltd"}`)
+	s.hook(`{"target":"pull","event_types":["other"]}`)
+	b := s.tab(t)
+	b.signIn(adminKey)
+	store.down.Store(true)
+	b.see("may be out of date")
+	b.looks("the overview with stale numbers", "console-stale", true)
+	store.down.Store(false)
+	s.hook(`{"url":"` + unusedURL + `","tenant_id":"acme"}`)
+	s.publish(`{"type":"a","tenant_id":"acme","data":1}`)
+	b.wait(`document.querySelector("#stale").hidden && document.querySelector('#numbers a[href$="failing"]').textContent === "1"`)
+	b.wait(`document.querySelector("#attention")?.innerText.includes("Acme Ltd") && document.querySelector("#verdict a")`)
+
+	b.run(`window.link = document.querySelector("#verdict a"); link.focus(); htmx.trigger(document.body, "progress")`)
+	b.wait(`!link.isConnected && document.activeElement.href === link.href`)
+}

@@ -46,7 +46,7 @@ func TestPortalLinkOpensItsPage(t *testing.T) {
 // A mounted portal returns to its page through a link, so a new page must be added to PortalPage.
 func TestALinkCanNameEveryPortalPage(t *testing.T) {
 	t.Parallel()
-	notAPage := regexp.MustCompile(`/(static/x|theme\.css|embed\.js|logo|logo-dark|login|open|live|chart|history|progress|curl|data)$`)
+	notAPage := regexp.MustCompile(`/(static/x|theme\.css|embed\.js|logo|logo-dark|login|open|live|trouble|chart|history|progress|curl|data)$`)
 	parameter := regexp.MustCompile(`\{\w+\}`)
 	for _, route := range lite(t).pages.Routes() {
 		rest, ok := strings.CutPrefix(route, "GET /portal/")

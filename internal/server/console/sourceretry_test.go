@@ -42,6 +42,7 @@ func TestRefusedRowsCanBeRetried(t *testing.T) {
 
 	page := b.post(shopRetry, "id", "2")
 	b.sees(page, http.StatusOK, "Retry started", "Retry row 1", "Retry row 3")
+	b.sees(page, http.StatusOK, "<dt>Refused rows</dt><dd>2</dd>", `hx-select="#source"`, "outbox.md#refused-rows")
 	b.lacks(page, "Retry row 2")
 	b.sees(b.post(shopRetry, "id", "2"), http.StatusNotFound)
 
@@ -92,4 +93,6 @@ func TestBrowserRetriesARefusedRow(t *testing.T) {
 	if got := db.Int(refusedRows); got != 2 {
 		t.Errorf("%d rows are still refused, want the 2 others", got)
 	}
+	db.Exec("UPDATE surehook_outbox SET error = 'refused again' WHERE id = 2")
+	b.see("refused again")
 }

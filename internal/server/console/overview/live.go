@@ -60,7 +60,7 @@ const (
 )
 
 // stream sends the overview's numbers whenever they change, until the client disconnects, its session
-// ends, or the server stops.
+// ends, the numbers cannot be read, or the server stops.
 func (s *Streams) stream(v *session.Visit) error {
 	who := string(v.Session.KeyHash) + v.Session.Tenant + "\x00" + v.Session.Subject
 	if !s.places.take(who) {
@@ -86,6 +86,9 @@ func (s *Streams) stream(v *session.Visit) error {
 			text, err = last, nil // the next round may get its turn
 		}
 		if err != nil {
+			if code := surehook.CodeOf(err); code != surehook.Unauthorized && code != surehook.Forbidden {
+				return session.ErrGone // the page marks its numbers as stale, and reconnects
+			}
 			text = "event: over\ndata: \n\n" // the page finds out the reason itself
 		}
 		if text == last {

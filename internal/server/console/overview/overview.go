@@ -1,6 +1,8 @@
 package overview
 
 import (
+	"net/http"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/server/console/display"
 	"github.com/surehook/surehook/internal/server/console/kit/charts"
@@ -61,7 +63,9 @@ func show(v *session.Visit) error {
 
 // load adds the sections below the verdict.
 func (p *overviewPage) load(v *session.Visit, d *status.DeliverySummary) error {
-	p.Standing = totals{Webhooks: d.Webhooks, Pending: d.Pending, DeadLetters: d.DeadLetters}
+	if err := p.loadTrouble(v, d); err != nil {
+		return err
+	}
 	if guided(v) && d.Delay == nil && p.Standing.Endpoints() <= mostGuided {
 		g, err := loadGuide(v)
 		if err != nil {
@@ -78,6 +82,12 @@ func (p *overviewPage) load(v *session.Visit, d *status.DeliverySummary) error {
 		}
 		p.Chart = &c
 	}
+	return nil
+}
+
+// loadTrouble adds the totals, the endpoints that need attention, and the latest failed deliveries.
+func (p *overviewPage) loadTrouble(v *session.Visit, d *status.DeliverySummary) error {
+	p.Standing = totals{Webhooks: d.Webhooks, Pending: d.Pending, DeadLetters: d.DeadLetters}
 	if d.DeadLetters > 0 {
 		l, err := display.ListDeadLetters(v, history.ListDeadLettersRequest{Listing: paging.Listing{Limit: 5}})
 		if err != nil {
@@ -100,6 +110,23 @@ func showVerdict(v *session.Visit) error {
 		return err
 	}
 	return v.Part("overview.html", "verdict", verdict.Card{Status: current})
+}
+
+// showTrouble refreshes the lists of an open overview.
+func showTrouble(v *session.Visit) error {
+	current, err := session.Call(v, v.Service.Status.GetStatus, status.GetStatusRequest{})
+	if err != nil {
+		return err
+	}
+	if current.Deliveries == nil {
+		v.W.WriteHeader(http.StatusNoContent) // the page keeps its lists, and asks again
+		return nil
+	}
+	p := overviewPage{Verdict: verdict.Card{Status: current}}
+	if err := p.loadTrouble(v, current.Deliveries); err != nil {
+		return err
+	}
+	return v.Part("overview.html", "trouble", p)
 }
 
 func showChart(v *session.Visit) error {

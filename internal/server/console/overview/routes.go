@@ -16,6 +16,7 @@ func Register(s *session.Site, streams *Streams) {
 	s.Pages.Add(templates)
 	s.Get("/{$}", show)
 	s.Get("/live", streams.stream)
+	s.Get("/trouble", showTrouble)
 	s.Get("/chart", showChart)
 	if !s.Portal() {
 		s.Get("/status", showVerdict)

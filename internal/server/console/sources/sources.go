@@ -23,6 +23,7 @@ type sourcePage struct {
 	More     string
 	Unlisted string // why an outbox table's refused rows cannot be listed
 	Retries  bool   // the session may retry an outbox table's refused rows
+	Retried  bool   // the page refreshes itself, because a retried row can be refused again
 }
 
 func list(v *session.Visit) error {
@@ -55,6 +56,10 @@ func show(v *session.Visit) error {
 	refusals, err := session.Call(v, v.Service.Sources.ListSourceRefusals, sources.ListSourceRefusalsRequest{Listing: v.Listing(tables.Rows), Name: found.Name})
 	page := sourcePage{SourceView: found, Refusals: refusals.Items, More: tables.More(url.Values{}, refusals.Next)}
 	page.Retries = found.Type == source.TypeOutbox && v.Allowed(operation.ReprocessRefusals)
+	page.Retried = v.Query("done") == "retried"
+	if found.Type == source.TypeOutbox && err == nil && page.More == "" && v.Query("cursor") == "" {
+		page.RefusedRows = new(int64(len(page.Refusals))) // the source's own count is some seconds old
+	}
 	if p, ok := errors.AsType[*forms.Problem](err); ok && p.Code == surehook.Unavailable {
 		page.Unlisted = p.Detail // the page is needed most while the application's database fails
 	} else if err != nil {

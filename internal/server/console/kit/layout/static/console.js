@@ -129,6 +129,37 @@
   document.addEventListener("htmx:sendError", unanswered);
   document.addEventListener("htmx:responseError", unanswered);
 
+  // The overview's numbers are stale while their stream is down. The next numbers replace the note.
+  for (const type of ["htmx:sseError", "htmx:sseClose"]) {
+    document.addEventListener(type, () => document.getElementById("stale")?.removeAttribute("hidden"));
+  }
+
+  // A part of a page does not refresh itself while it is hidden or in use. A focused link does not
+  // count as use in a part with the class "live", because the new link gets the focus.
+  document.addEventListener("htmx:beforeRequest", function (e) {
+    if (!e.target.matches(".anew")) return;
+    const part = e.target.closest(".charts, .live");
+    const focused = part.contains(document.activeElement) && !document.activeElement.matches(".live a");
+    if (document.hidden || focused || part.querySelector("details[open]")) e.preventDefault();
+  }, { capture: true });
+  let focusedLink = "";
+  document.addEventListener("htmx:beforeSwap", function (e) {
+    if (e.target.matches(".live")) focusedLink = e.target.contains(document.activeElement) ? document.activeElement.href : "";
+  });
+  document.addEventListener("htmx:afterSwap", function (e) {
+    if (!focusedLink || !e.target.matches(".live")) return;
+    [...e.target.querySelectorAll("a")].find((link) => link.href === focusedLink)?.focus({ preventScroll: true });
+    focusedLink = "";
+  });
+
+  // A refused form opens at its first error, which can be far below the summary. In a frame, frame.js scrolls to it.
+  function showErrors() {
+    const error = document.querySelector('form .wrong[role="alert"]');
+    if (!error || parent !== window) return;
+    error.scrollIntoView({ block: "center", behavior: "instant" });
+    error.closest("div:not([id]), fieldset")?.querySelector("input:not([type=hidden]), select, textarea")?.focus({ preventScroll: true });
+  }
+
   document.documentElement.classList.add("js");
   function start() {
     followAnchor();
@@ -136,12 +167,7 @@
     filters();
     const go = document.querySelector("form[data-submit]");
     if (go) go.requestSubmit();
-    // A chart or the verdict isn't drawn anew while it is read, by table or keyboard, or nobody sees it.
-    document.body.addEventListener("htmx:beforeRequest", function (e) {
-      if (!e.target.matches(".anew")) return;
-      const chart = e.target.closest(".charts, .verdict");
-      if (document.hidden || chart.contains(document.activeElement) || chart.querySelector("details[open]")) e.preventDefault();
-    });
+    showErrors();
   }
   if (document.readyState === "loading") document.addEventListener("DOMContentLoaded", start); else start();
 })();
