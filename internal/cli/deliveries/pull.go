@@ -22,11 +22,12 @@ const (
 
 // pullFlags say what pull does.
 type pullFlags struct {
-	session bool
-	tenant  string
-	follow  bool
-	noAck   bool
-	limit   int
+	endpoint string // the argument, unless it is a session
+	session  bool
+	tenant   string
+	follow   bool
+	noAck    bool
+	limit    int
 }
 
 // PullCmd returns the pull command.
@@ -50,6 +51,8 @@ Each line shows the event's ID, type and body. --json prints the whole item.
 			in := client.WebhookInbox(args[0])
 			if f.session {
 				in = client.SessionInbox(args[0], f.tenant)
+			} else {
+				f.endpoint = args[0]
 			}
 			return pull(ctx, c, api, in, f)
 		}),
@@ -102,7 +105,7 @@ func pull(ctx context.Context, c *kit.CLI, api *client.Client, in client.Inbox, 
 		}
 		if (f.limit > 0 && printed >= f.limit) || (!page.More && !f.follow) {
 			if printed == 0 && !c.JSON {
-				c.Hint("The inbox is empty. Use --follow to wait for events.")
+				c.Hint("%s", explainNoEvents(ctx, api, f.endpoint))
 			}
 			if page.More {
 				c.Say(kit.MoreRows)
@@ -110,6 +113,22 @@ func pull(ctx context.Context, c *kit.CLI, api *client.Client, in client.Inbox, 
 			return nil
 		}
 	}
+}
+
+// explainNoEvents says why a pull returned nothing. endpoint is empty for a session's inbox.
+func explainNoEvents(ctx context.Context, api *client.Client, endpoint string) string {
+	const empty = "The inbox is empty. Use --follow to wait for events."
+	if endpoint == "" {
+		return empty
+	}
+	w, err := api.Webhook(ctx, endpoint)
+	switch {
+	case err != nil: // a key that pulls may lack the read permission
+		return "The inbox is empty, or its endpoint is paused. Use --follow to wait for events."
+	case w.Paused:
+		return "The endpoint is paused, so its events stay in the inbox. Resume it with: surehook endpoints resume " + endpoint
+	}
+	return empty
 }
 
 // shouldPullAgain tells whether a pull that failed is to be made again, and from where.
