@@ -57,7 +57,21 @@ func markdown(description string, headingLevel int) template.HTML {
 	if !ok {
 		return plainText(source)
 	}
-	return trusted(rendered)
+	return trusted(quotedAlert.ReplaceAllStringFunc(rendered, labelAlert))
+}
+
+// alertMarker starts a quotation that GitHub shows as a note or a warning.
+const alertMarker = `\[!(?:NOTE|TIP|IMPORTANT|WARNING|CAUTION)\]`
+
+var (
+	quotedAlert  = regexp.MustCompile(`<blockquote>\n<p>` + alertMarker)
+	leadingAlert = regexp.MustCompile(`^` + alertMarker + `\s*`)
+)
+
+// labelAlert replaces the marker in a match of quotedAlert with a label, such as "Note:".
+func labelAlert(match string) string {
+	tags, kind, _ := strings.Cut(strings.TrimSuffix(match, "]"), "[!")
+	return tags + "<strong>" + kind[:1] + strings.ToLower(kind[1:]) + ":</strong>"
 }
 
 func plainText(source []byte) template.HTML {
@@ -162,7 +176,7 @@ func Summary(description string) string {
 			words = append(words, ' ')
 		}
 	})
-	plain := strings.TrimSpace(html.UnescapeString(string(words)))
+	plain := leadingAlert.ReplaceAllString(strings.TrimSpace(html.UnescapeString(string(words))), "")
 	short := shorten(plain, summaryLength)
 	if space := strings.LastIndexByte(short, ' '); short != plain && space > len(short)/2 {
 		return short[:space] + "…"

@@ -11,6 +11,7 @@ func TestMarkdown(t *testing.T) {
 	const attributes = `" rel="noreferrer" target="_blank">`
 	for source, want := range map[string]string{
 		"**paid** `a<b`\r\n~~old~~":        "<p><strong>paid</strong> <code>a&lt;b</code>\n<del>old</del></p>",
+		"> [!NOTE]\n> a [!TIP]":            "<blockquote>\n<p><strong>Note:</strong>\na [!TIP]</p>\n</blockquote>",
 		"<script>alert(1)</script>":        `<p>&lt;script&gt;alert(1)&lt;/script&gt;</p>`,
 		"a <img src=x onerror=y> <!--b-->": `<p>a &lt;img src=x onerror=y&gt; &lt;!--b--&gt;</p>`,
 		`[a](https://a.test/?b="c"&d)`:     `<p><a href="https://a.test/?b=%22c%22&amp;d` + attributes + `a</a></p>`,
@@ -59,6 +60,7 @@ func TestSummary(t *testing.T) {
 	for description, want := range map[string]string{
 		"# Title\nAn [order](https://a.test) was\n**paid** &amp; `sent`.\n\nMore.": "An order was paid & sent.",
 		"| a | b |\n|---|---|\n| c | d |":                                          "a b c d",
+		"> [!WARNING]\n> Old.":                                                     "Old.",
 		"<b>a\\_b</b>":                                                             "<b>a_b</b>",
 		strings.Repeat("words ", 30):                                               strings.Repeat("words ", 25) + "words…",
 		strings.Repeat("é", 161):                                                   strings.Repeat("é", 160) + "…",
