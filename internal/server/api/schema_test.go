@@ -37,6 +37,12 @@ func TestSchemasAreRefusedWithReasonAndPlace(t *testing.T) {
 	}
 }
 
+func TestTheReferenceLinksToTheManual(t *testing.T) {
+	if page := open(t).do("", "GET", "/docs", ""); !strings.Contains(string(page.Raw), `href="docs/README.md"`) {
+		t.Error("the API reference has no link to the manual")
+	}
+}
+
 func TestDocsWithASlash(t *testing.T) {
 	s := open(t)
 	if a := s.do("", "GET", "/docs/", ""); a.Status != 301 || a.Header.Get("Location") != "/docs" {
