@@ -64,7 +64,7 @@ func (v *Visit) Admin() bool { return v.Platform() && v.May(surehook.PermAdmin) 
 
 // Redirect leads to a page of this site.
 func (v *Visit) Redirect(path string) error {
-	http.Redirect(v.W, v.R, v.LinkBase(v.R)+path, http.StatusSeeOther)
+	http.Redirect(v.W, v.R, v.LinkBase(v.R)+path, http.StatusSeeOther) //nolint:gosec // a path of this site
 	return nil
 }
 
