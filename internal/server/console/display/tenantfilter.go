@@ -4,6 +4,7 @@ import (
 	"net/url"
 
 	"github.com/surehook/surehook/internal/server/console/kit/session"
+	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/paging"
 	"github.com/surehook/surehook/internal/service/tenants"
 )
@@ -25,14 +26,14 @@ func SuggestTenants(v *session.Visit, filter url.Values) (suggestions []TenantSu
 	if text == "" || v.Key.Tenant != "" {
 		return nil
 	}
+	if _, err := session.Call(v, v.Service.Tenants.GetTenant, apitypes.ByID{ID: text}); err == nil {
+		return nil // an ID or uid needs no search, which reads many tenants
+	}
 	found, err := session.Call(v, v.Service.Tenants.ListTenants, tenants.ListTenantsRequest{Listing: paging.Listing{Limit: maxSuggestedTenants}, Search: text})
 	if err != nil {
 		return nil
 	}
 	for _, t := range found.Items {
-		if t.ID == text || t.UID == text {
-			return nil
-		}
 		query := filter.Clone()
 		query.Set("tenant_id", t.ID)
 		suggestions = append(suggestions, TenantSuggestion{ID: t.ID, Name: t.Name, Query: "?" + query.Encode()})
