@@ -78,7 +78,7 @@ func OperationalEventTypes() []EventType {
 		entry(TypeEndpointUpdated, "An endpoint's settings changed, or it was enabled or disabled.", `,"changed":["event_types"]`),
 		entry(TypeEndpointDeleted, "An endpoint was deleted.", ""),
 		entry(TypeSecretRotated, "An endpoint's signing secret was replaced.", `,"previous_secret_expires_at":"2026-01-16T09:30:00Z"`),
-		entry(TypeEndpointFailing, "Since an endpoint's last success, ten attempts failed, or four of one delivery.", `,"consecutive_failures":10,"failing_since":"2026-01-15T09:00:00Z"`+failure),
+		entry(TypeEndpointFailing, "Four attempts in a row failed at an endpoint.", `,"consecutive_failures":4,"failing_since":"2026-01-15T09:00:00Z"`+failure),
 		entry(TypeEndpointRecovered, "A delivery to a failing endpoint succeeded.", attempt+`"http_status":200}`),
 		entry(TypeDeliveryExhausted, "A delivery's last attempt failed, and it became a dead letter.", failure),
 		entry(TypeEndpointDisabled, "An endpoint was disabled, by failures or by a change.", `,"disabled_reason":"gone"`),

@@ -252,7 +252,7 @@ type Health struct {
 	LastSuccessAt       time.Time
 
 	// ExpressionFailures counts the deliveries that the filter or the transform has failed
-	// since the last success. They make the endpoint Failing, but never disable it.
+	// since the last success. They count toward the endpoint's state, but never disable it.
 	ExpressionFailures int
 
 	// ExpiredDeliveries counts all pending deliveries that have ended because their event
@@ -260,6 +260,9 @@ type Health struct {
 	ExpiredDeliveries int64
 	LastExpiredAt     time.Time
 }
+
+// Failures counts the failed requests and expressions since the last success.
+func (h Health) Failures() int { return h.ConsecutiveFailures + h.ExpressionFailures }
 
 // Secrets are an endpoint's sealed signing secrets. Previous signs beside
 // Current until PreviousUntil.
@@ -296,7 +299,8 @@ type EndpointState string
 // The states of an endpoint. Each has one.
 const (
 	Healthy  EndpointState = "healthy"  // enabled, and the last attempt succeeded, or there was none
-	Failing  EndpointState = "failing"  // enabled, and the last attempt failed
+	Degraded EndpointState = "degraded" // enabled, and the last attempt failed, but fewer than four in a row
+	Failing  EndpointState = "failing"  // enabled, and at least four attempts in a row failed
 	Paused   EndpointState = "paused"   // enabled, and nothing is sent
 	Disabled EndpointState = "disabled" // nothing is sent; events are queued only while a new URL awaits its test
 )

@@ -158,7 +158,7 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	for name, n := range map[string]int{
 		"events": len(collect(t, c.Events(ctx, client.EventFilter{Type: "order.*", WebhookID: hook, Since: time.Now().Add(-time.Hour)}))), "event's endpoints": len(collect(t, c.EventEndpoints(ctx, "", ev))),
 		"event's deliveries": len(collect(t, c.EventDeliveries(ctx, ev))),
-		"event's attempts":   len(collect(t, c.EventAttempts(ctx, ev))), "webhooks": len(collect(t, c.Webhooks(ctx, client.WebhookFilter{Platform: true, Enabled: "true", State: "failing", Search: hook}))),
+		"event's attempts":   len(collect(t, c.EventAttempts(ctx, ev))), "webhooks": len(collect(t, c.Webhooks(ctx, client.WebhookFilter{Platform: true, Enabled: "true", State: "degraded", Search: hook}))),
 		"history": min(1, len(collect(t, c.WebhookHistory(ctx, hook, client.Page{})))), "attempts": len(collect(t, c.WebhookAttempts(ctx, hook, client.Page{}))), "deliveries": len(collect(t, c.Deliveries(ctx, hook, "dead", client.Page{}))),
 		"keys": len(collect(t, c.Keys(ctx))), "audit log": min(1, len(collect(t, c.AuditLog(ctx, "", client.Page{})))),
 		"stats": min(1, len(must[[]client.StatsBucket](t)(c.Stats(ctx, hook, time.Now().Add(-time.Hour), time.Time{}, time.Minute)))),
@@ -173,7 +173,7 @@ func reads(t *testing.T, c *client.Client, hook, ev string) {
 	if p := must[client.Pending](t)(c.Pending(ctx, hook)); p != (client.Pending{}) {
 		t.Errorf("%+v", p)
 	}
-	if o := must[client.Overview](t)(c.Overview(ctx)); o.DeadLetters != 1 || o.Webhooks.Failing != 1 {
+	if o := must[client.Overview](t)(c.Overview(ctx)); o.DeadLetters != 1 || o.Webhooks.Degraded != 1 {
 		t.Errorf("%+v", o)
 	}
 	if l := must[client.Lane](t)(c.Lane(ctx, hook)); l.Breaker != "closed" {

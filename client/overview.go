@@ -10,7 +10,8 @@ import (
 type Overview struct {
 	Webhooks struct {
 		Healthy  int64 `json:"healthy"`  // enabled, and the last attempt succeeded, or there was none
-		Failing  int64 `json:"failing"`  // enabled, and the last attempt failed
+		Degraded int64 `json:"degraded"` // enabled, and the last attempt failed, but fewer than four in a row
+		Failing  int64 `json:"failing"`  // enabled, and at least four attempts in a row failed
 		Paused   int64 `json:"paused"`   // enabled, and nothing is sent
 		Disabled int64 `json:"disabled"` // nothing is queued
 	} `json:"webhooks"`

@@ -38,6 +38,7 @@ type DeliverySummary struct {
 	Webhooks struct {
 		Healthy  int64 `json:"healthy"`
 		Unproven int64 `json:"unproven"` // enabled, with no delivery yet
+		Degraded int64 `json:"degraded"`
 		Failing  int64 `json:"failing"`
 		Paused   int64 `json:"paused"`
 		Disabled int64 `json:"disabled"`
@@ -59,7 +60,7 @@ type DeliverySummary struct {
 		WebhookID      string  `json:"webhook_id"`
 		TenantID       *string `json:"tenant_id"`
 		URL            string  `json:"url"`
-		State          string  `json:"state"` // failing, disabled, paused, held or delayed
+		State          string  `json:"state"` // failing, degraded, disabled, paused, held or delayed
 		DisabledReason *string `json:"disabled_reason"`
 		Pending        int     `json:"pending"` // up to 10,000
 		LastError      *string `json:"last_error"`

@@ -210,7 +210,7 @@ type WebhookFilter struct {
 	TenantID, PartnerID string
 	Platform            bool
 	Enabled             string // "", "true" or "false"
-	State               string // "", "healthy", "failing", "paused" or "disabled"
+	State               string // "", "healthy", "degraded", "failing", "paused" or "disabled"
 	Search              string // part of the id, of the description, or of the URL before its query
 	SessionID           string // those that feed its inbox
 	Page

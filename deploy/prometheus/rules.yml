@@ -154,10 +154,10 @@ groups:
 
       - alert: SurehookWebhookFailing
         expr: max(surehook_webhooks_failing) > 0
-        for: 1m
+        for: 10m # a retry after 5 minutes may end a short outage
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} endpoint(s) have failed 10 or more times in a row"
+          summary: "{{ $value }} endpoint(s) are failing"
           description: "Their deliveries are being retried. Find them with `surehook endpoints list --state failing`, and tell their owners before they are disabled."
           runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookwebhookfailing
 

@@ -54,16 +54,16 @@ tests:
   - name: a webhook has failed ten times in a row, as both nodes see
     interval: 1m
     input_series:
-      - {series: 'surehook_webhooks_failing{instance="a"}', values: '0 1x10'}
-      - {series: 'surehook_webhooks_failing{instance="b"}', values: '0 1x10'}
+      - {series: 'surehook_webhooks_failing{instance="a"}', values: '0 1x20'}
+      - {series: 'surehook_webhooks_failing{instance="b"}', values: '0 1x20'}
     alert_rule_test:
-      - {eval_time: 1m, alertname: SurehookWebhookFailing}
-      - eval_time: 3m
+      - {eval_time: 9m, alertname: SurehookWebhookFailing}
+      - eval_time: 12m
         alertname: SurehookWebhookFailing
         exp_alerts:
           - exp_labels: {severity: warning}
             exp_annotations:
-              summary: "1 endpoint(s) have failed 10 or more times in a row"
+              summary: "1 endpoint(s) are failing"
               description: "Their deliveries are being retried. Find them with `surehook endpoints list --state failing`, and tell their owners before they are disabled."
               runbook_url: https://github.com/surehook/surehook/blob/main/docs/alerts.md#surehookwebhookfailing
 

@@ -44,7 +44,7 @@ var (
 	queuedDesc  = prometheus.NewDesc("surehook_lane_rows", "Deliveries queued in memory.", nil, nil)
 	bytesDesc   = prometheus.NewDesc("surehook_lane_bytes", "Event data queued in memory.", nil, nil)
 	flightDesc  = prometheus.NewDesc("surehook_in_flight", "Requests in flight.", nil, nil)
-	failingDesc = prometheus.NewDesc("surehook_webhooks_failing", "Enabled endpoints with 10 or more consecutive failures.", nil, nil)
+	failingDesc = prometheus.NewDesc("surehook_webhooks_failing", "Endpoints in the state failing: enabled, not paused, and with 4 or more failures in a row.", nil, nil)
 	leasesDesc  = prometheus.NewDesc("surehook_node_leases", "Node leases by state: live, or expired (the node stopped responding and its deliveries are not released yet).", []string{"state"}, nil)
 	inboxDesc   = prometheus.NewDesc("surehook_inbox_events", "Unacknowledged events in inboxes. They also count as waiting in surehook_pending.", nil, nil)
 	inboxBytes  = prometheus.NewDesc("surehook_inbox_bytes", "Size of the event data in inboxes.", nil, nil)

@@ -239,6 +239,9 @@ var causes = map[surehook.Code]string{
 	surehook.TLS:         "the TLS handshake failed, or the certificate is not valid",
 	surehook.Connect:     "the connection was refused or interrupted",
 	surehook.SSRFBlocked: "the host does not have a public address",
+
+	surehook.FilterFailed:    "the endpoint's filter failed",
+	surehook.TransformFailed: "the endpoint's transform failed",
 }
 
 // cause words an error from its code alone, because its text may quote the URL or the response.

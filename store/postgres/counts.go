@@ -6,15 +6,16 @@ import (
 	"github.com/jackc/pgx/v5"
 
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
-// Counts implements storage.Runtime. The index endpoints_failing has no others.
+// Counts implements storage.Runtime.
 func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	var out storage.Counts
 	var oldest int64
 	err := s.read(ctx, func(tx pgx.Tx) error {
 		return tx.QueryRow(ctx, s.q(`SELECT
-			(SELECT count(*) FROM surehook.endpoints WHERE consecutive_failures >= 10 AND enabled AND NOT deleted),
+			(SELECT count(*) FROM surehook.endpoints e WHERE `+admin.FailingSQL+`),
 			count(*) FILTER (WHERE expires_at > c.now), count(*) FILTER (WHERE expires_at <= c.now),
 			coalesce((SELECT occurred_at FROM surehook.outbox ORDER BY id LIMIT 1), 0)
 			FROM surehook.nodes, surehook.clock() c(now)`)).Scan(&out.Failing, &out.Leases, &out.ExpiredLeases, &oldest)

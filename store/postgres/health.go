@@ -65,9 +65,7 @@ func (s *Store) verdicts(ctx context.Context, tx pgx.Tx, judge admin.Judge, heal
 	}
 	verdicts := make([]admin.Verdict, len(standings))
 	for i, st := range standings {
-		if verdicts[i], err = judge.Decide(s.adminTx(ctx, tx), st, health[st.Key]); err != nil {
-			return nil, err
-		}
+		verdicts[i] = judge.Decide(st, health[st.Key])
 	}
 	return verdicts, nil
 }

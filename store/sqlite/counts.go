@@ -7,14 +7,15 @@ import (
 	"github.com/ncruces/go-sqlite3"
 
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/admin"
 )
 
-// Counts implements storage.Runtime. The index endpoints_failing has no others.
+// Counts implements storage.Runtime.
 func (s *Store) Counts(ctx context.Context) (storage.Counts, error) {
 	out := storage.Counts{Leases: 1}
 	err := s.read(ctx, func(c *conn) error {
-		var err error
-		if out.Failing, err = c.int64(`SELECT count(*) FROM endpoints WHERE consecutive_failures >= 10 AND enabled = 1 AND deleted = 0`); err != nil {
+		err := s.adminTx(c).Query(`SELECT count(*) FROM surehook.endpoints e WHERE `+admin.FailingSQL, nil, []any{&out.Failing}, func() {})
+		if err != nil {
 			return err
 		}
 		_, err = c.one(`SELECT occurred_at FROM outbox ORDER BY id LIMIT 1`, nil, func(st *sqlite3.Stmt) error {

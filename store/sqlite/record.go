@@ -288,10 +288,7 @@ func (s *Store) settleOne(c *conn, key int64, t *admin.Tally, judge admin.Judge,
 	if err != nil || !found {
 		return err
 	}
-	v, err := judge.Decide(s.adminTx(c), st, t)
-	if err != nil {
-		return err
-	}
+	v := judge.Decide(st, t)
 	if v.Changed {
 		h := v.Health
 		if _, err := c.exec(`UPDATE endpoints SET consecutive_failures = ?, first_failure_at = ?, last_failure_at = ?, last_success_at = ?, reported_failing = ?,

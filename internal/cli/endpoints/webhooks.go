@@ -16,6 +16,7 @@ import (
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/deliveries"
 	"github.com/surehook/surehook/internal/cli/kit"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/wire/profiles"
 )
 
@@ -204,7 +205,7 @@ func hookState(w client.Webhook) string {
 	case w.Enabled && w.Paused:
 		return "paused"
 	case w.Enabled && w.ConsecutiveFailures+w.ExpressionFailures > 0:
-		return "failing"
+		return string(endpointstate.AfterFailures(w.ConsecutiveFailures + w.ExpressionFailures))
 	case w.Enabled:
 		return "enabled"
 	}
@@ -247,7 +248,7 @@ func hookListCmd(c *kit.CLI) *cobra.Command {
 	cc.Flags().StringVar(&f.Search, "search", "", "search IDs, descriptions and URLs")
 	cc.Flags().BoolVar(&enabled, "enabled", false, "list only enabled endpoints")
 	cc.Flags().BoolVar(&disabled, "disabled", false, "list only disabled endpoints")
-	kit.Offer(cc, "state", "healthy", "failing", "paused", "disabled")
+	kit.Offer(cc, "state", "healthy", "degraded", "failing", "paused", "disabled")
 	cc.MarkFlagsMutuallyExclusive("enabled", "disabled", "state")
 	kit.LimitFlag(cc, &limit, 0)
 	return cc

@@ -41,7 +41,7 @@ func report(out *kit.Output, s client.Status) error {
 		return err
 	}
 	if s.Deliveries.MoreNeedAttention {
-		out.Line("There are more. List them with: surehook endpoints list --state failing (or disabled, or paused)")
+		out.Line("There are more. List them with: surehook endpoints list --state failing (or degraded, disabled or paused)")
 	}
 	return nil
 }
@@ -78,6 +78,7 @@ func endpoints(d *client.DeliverySummary) string {
 		}
 	}
 	add(d.Webhooks.Healthy, "healthy")
+	add(d.Webhooks.Degraded, "degraded")
 	add(d.Webhooks.Failing, "failing")
 	add(d.Webhooks.Paused, "paused")
 	add(d.Webhooks.Disabled, "disabled")

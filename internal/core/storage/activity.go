@@ -31,7 +31,7 @@ type Activity interface {
 	RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]Delay, error)
 	// CountEndpoints counts the endpoints that v may see, and their deliveries.
 	CountEndpoints(ctx context.Context, v surehook.Viewer) (EndpointCounts, error)
-	// TroubledEndpoints returns the keys of the endpoints that are failing, that Surehook has disabled, or that
+	// TroubledEndpoints returns the keys of the endpoints that are degraded or failing, that Surehook has disabled, or that
 	// have an overdue delivery. It leaves out sentinels. The largest backlog comes first, then
 	// disabled endpoints, then the longest run of failures.
 	TroubledEndpoints(ctx context.Context, v surehook.Viewer, limit int) ([]int64, error)
@@ -49,7 +49,7 @@ type Activity interface {
 
 // EndpointCounts counts endpoints by their state, without sentinels, and the deliveries of both.
 type EndpointCounts struct {
-	Healthy, Failing, Paused, Disabled int64
+	Healthy, Degraded, Failing, Paused, Disabled int64
 	// Unproven counts the endpoints among Healthy that have never had a successful attempt. An inbox is never unproven.
 	Unproven int64
 
@@ -74,7 +74,7 @@ func (a EndpointActivity) Unreliable() bool {
 type TenantActivity struct {
 	Endpoints int
 	// An endpoint is in one of these counts at most. The others are healthy.
-	Disabled, Paused, Failing, Unproven, Unreliable int
+	Disabled, Paused, Failing, Degraded, Unproven, Unreliable int
 
 	Pending int
 	More    bool // MaxTenantEndpoints or MaxBacklog was reached
@@ -84,7 +84,7 @@ type TenantActivity struct {
 type PendingCauses struct {
 	Paused         int // the endpoint is paused
 	Retrying       int // the last attempt failed
-	BehindFailures int // there has been no attempt, and the endpoint is failing
+	BehindFailures int // there has been no attempt, and the endpoint is degraded or failing
 }
 
 // StatsFilter selects attempts. Zero fields select all.

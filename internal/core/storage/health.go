@@ -6,9 +6,6 @@ import (
 	"github.com/surehook/surehook"
 )
 
-// FailingFrom is the number of consecutive failures from which an endpoint counts as failing.
-const FailingFrom = 10
-
 // HealthRule says when an endpoint's failures disable it.
 type HealthRule struct {
 	After int           // consecutive failures; 0 is any number

@@ -103,7 +103,7 @@ type Change struct {
 
 // Counts has figures about the whole store.
 type Counts struct {
-	Failing       int64 // enabled endpoints with at least FailingFrom consecutive failures
+	Failing       int64 // endpoints in the state surehook.Failing, without sentinels
 	Leases        int64 // of running nodes; always 1 on SQLite
 	ExpiredLeases int64 // of crashed nodes, whose deliveries have not been released yet
 	// Undispatched is when the oldest event in the outbox occurred, even a deferred one. It is zero if there is none.

@@ -111,12 +111,12 @@ func TestOverviewIsOfWhatTheKeySees(t *testing.T) {
 		t.Errorf("other limits end the pause: %s", a.Raw)
 	}
 	all := s.admin("GET", "/v1/overview", "")
-	if w := all.field("webhooks").(map[string]any); all.field("dead_letters") != 1.0 || w["failing"] != 1.0 || w["paused"] != 1.0 {
+	if w := all.field("webhooks").(map[string]any); all.field("dead_letters") != 1.0 || w["degraded"] != 1.0 || w["paused"] != 1.0 {
 		t.Errorf("%s", all.Raw)
 	}
 	key := s.key("acme", "read")
 	own := s.do(key, "GET", "/v1/overview", "")
-	if w := own.field("webhooks").(map[string]any); own.field("dead_letters") != 0.0 || w["failing"] != 0.0 || w["paused"] != 1.0 {
+	if w := own.field("webhooks").(map[string]any); own.field("dead_letters") != 0.0 || w["degraded"] != 0.0 || w["paused"] != 1.0 {
 		t.Errorf("%s", own.Raw)
 	}
 	since := time.Now().Truncate(time.Hour).Add(-time.Hour).UTC().Format(time.RFC3339)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/testkit/enginetest"
 	"github.com/surehook/surehook/internal/testkit/receivertest"
 )
@@ -22,46 +23,48 @@ func (s *site) healthEvents() (types []string) {
 	return types
 }
 
-func TestFourFailuresOfOneDeliveryMakeAnEndpointFailing(t *testing.T) {
+func TestAnEndpointIsFailingEverywhereFromItsFourthFailure(t *testing.T) {
 	enginetest.EachStore(t, func(t *testing.T, dsn string) {
 		s := newSite(t, dsn)
 		alerts := receivertest.New(t, nil)
 		s.hook(`{"url":"` + alerts.URL + `","event_types":["surehook:endpoint.failing","surehook:endpoint.recovered"]}`)
 		r := receivertest.New(t, nil)
 		hook := s.hook(`{"url":"` + r.URL + `","event_types":["a"],"limits":{"attempts":1}}`)
-		retry := func(event string, times int) {
-			for range times {
-				s.admin("POST", "/v1/webhooks/"+hook+"/deliveries/"+event+"/replay", "")
-				s.status(event, "dead")
-			}
-		}
-		expect := func(want ...string) {
+		expect := func(state string, events ...string) {
 			t.Helper()
-			if got := s.healthEvents(); !slices.Equal(got, want) {
-				t.Fatalf("got %q, want %q", got, want)
+			if got := s.healthEvents(); !slices.Equal(got, events) {
+				t.Fatalf("the events are %q, want %q", got, events)
+			}
+			counts := s.admin("GET", "/v1/overview", "").field("webhooks").(map[string]any)
+			for _, listed := range []string{"degraded", "failing"} {
+				items := s.admin("GET", "/v1/webhooks?state="+listed, "").field("items").([]any)
+				if (len(items) == 1) != (listed == state) || counts[listed] != float64(len(items)) {
+					t.Fatalf("%d endpoints are listed as %s, and %v are counted, want the endpoint to be %s", len(items), listed, counts[listed], state)
+				}
+			}
+			if metric, err := engineparts.Of(s.e).Store.Counts(t.Context()); err != nil || float64(metric.Failing) != counts["failing"] {
+				t.Fatalf("the metric counts %d failing endpoints, want %v: %v", metric.Failing, counts["failing"], err)
+			}
+		}
+		fail := func(times int) {
+			for range times {
+				s.ends("dead", "")
 			}
 		}
 		r.Use(respond(500))
-		first := s.ends("dead", "")
-		retry(first, 1)
+		fail(3)
+		expect("degraded")
+		fail(1)
+		expect("failing", "failing")
 		r.Use(nil)
 		s.ends("succeeded", "")
-		r.Use(respond(500))
-		s.ends("dead", "")
-		s.ends("dead", "")
-		retry(first, 3) // its fourth and fifth attempts, but with a success in between
-		expect()
-		retry(first, 1)
-		expect("failing")
-		retry(first, 1)
-		r.Use(nil)
-		s.ends("succeeded", "")
-		expect("failing", "recovered")
+		expect("healthy", "failing", "recovered")
 
-		s.admin("PATCH", "/v1/webhooks/"+hook, `{"limits":{"attempts":4,"waits_ms":[1]}}`)
-		r.Use(respond(500))
-		s.ends("dead", "")
-		expect("failing", "recovered", "failing")
+		s.admin("PATCH", "/v1/webhooks/"+hook, `{"transform":"event.data.missing"}`)
+		fail(3)
+		expect("degraded", "failing", "recovered")
+		fail(1)
+		expect("failing", "failing", "recovered", "failing")
 	})
 }
 

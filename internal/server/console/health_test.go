@@ -32,9 +32,9 @@ func (s *site) withTrouble() string {
 		s.order("globex")
 	}
 	s.order("hooli")
-	s.until("three endpoints are failing", func() bool {
+	s.until("three endpoints are degraded", func() bool {
 		overview := s.rest("GET", "/v1/overview", "")
-		return overview["dead_letters"] == 3.0 && overview["webhooks"].(map[string]any)["failing"] == 3.0
+		return overview["dead_letters"] == 3.0 && overview["webhooks"].(map[string]any)["degraded"] == 3.0
 	})
 	s.publish(`{"type":"order.paid","tenant_id":"acme","data":1}`)
 	s.many(17, `{"type":"order.paid","tenant_id":"initech","data":1}`)
@@ -62,10 +62,10 @@ func TestListsShowWhoIsInTrouble(t *testing.T) {
 		portal := s.portal("initech", "read")
 		portal.seesInOrder(portal.get("/portal/endpoints"), row)
 		b.seesInOrder(b.get("/console/endpoints/"+unreliable), `unreliable .*Success rate 85% of 20 recent attempts Pending 0 Last delivery \d`)
-		b.seesInOrder(b.get("/console/endpoints?state=failing"), `/globex failing .*/hooli failing`)
+		b.seesInOrder(b.get("/console/endpoints?state=degraded"), `/globex degraded .*/hooli degraded`)
 
-		b.seesInOrder(b.get("/console/tenants"), `acme healthy 0 .*hooli 1 failing 1 .*globex 1 failing 3 .*initech 1 unreliable 0`)
-		b.seesInOrder(b.get("/console/tenants?show=troubled"), `Pending globex 1 failing 3 hooli 1 failing 1$`)
+		b.seesInOrder(b.get("/console/tenants"), `acme healthy 0 .*hooli 1 degraded 1 .*globex 1 degraded 3 .*initech 1 unreliable 0`)
+		b.seesInOrder(b.get("/console/tenants?show=troubled"), `Pending globex 1 degraded 3 hooli 1 degraded 1$`)
 		portal.sees(portal.get("/portal/tenants?show=troubled"), http.StatusNotFound)
 	})
 }

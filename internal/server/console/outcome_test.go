@@ -105,11 +105,11 @@ func TestListsOfEventsSayWhatADeliveryWaitsFor(t *testing.T) {
 		first := s.publish(`{"type":"order.paid","tenant_id":"acme","owner":"ann","data":"A-17"}`)
 		b.seesOutcome("/console/events/"+first, "HTTP 500")
 		second := s.publish(`{"type":"order.paid","tenant_id":"acme","owner":"ann","data":"A-18"}`)
-		b.seesOutcome("/console/events/"+second, "Not delivered: the endpoint is failing (HTTP 500)")
+		b.seesOutcome("/console/events/"+second, "Not delivered: the endpoint has errors (HTTP 500)")
 
 		b.sees(b.get("/console/search?q=acme+A-17"), http.StatusOK, "1 retrying")
 		b.sees(b.get("/console/search?q="+first), http.StatusOK, "1 retrying")
-		b.sees(b.get("/console/search?q=acme+A-18"), http.StatusOK, "1 pending", "endpoint failing")
+		b.sees(b.get("/console/search?q=acme+A-18"), http.StatusOK, "1 pending", "endpoint has errors")
 		paused := b.get("/console/events?tenant_id=globex")
 		b.sees(paused, http.StatusOK, "1 pending", "endpoint paused")
 		b.lacks(paused, "retrying")

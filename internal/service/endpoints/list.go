@@ -18,7 +18,7 @@ type ListWebhooksRequest struct {
 	PartnerID string `query:"partner_id" doc:"Only results for this partner."`
 	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
 	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
-	State     string `query:"state" enum:"healthy,failing,paused,disabled" doc:"Only endpoints in this state. A failing endpoint is enabled and its latest attempt failed."`
+	State     string `query:"state" enum:"healthy,degraded,failing,paused,disabled" doc:"Only endpoints in this state. An enabled endpoint is degraded if its latest attempt failed, and failing after four failures in a row."`
 	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid, description or URL, excluding the query string. Ignores ASCII case."`
 	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
 }
@@ -66,7 +66,7 @@ func (s *Service) fullViews(ctx context.Context, c *access.Principal, rows []*su
 		if e.Pulled() && e.Inbox == e.Key {
 			keys = append(keys, e.Key)
 		}
-		if e.Health.ConsecutiveFailures+e.Health.ExpressionFailures > 0 {
+		if e.Health.Failures() > 0 {
 			failing = append(failing, e.Key)
 		}
 	}

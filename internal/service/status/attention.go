@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/secret/credential"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -15,7 +16,7 @@ type TroubledEndpoint struct {
 	WebhookID      string              `json:"webhook_id" doc:"The endpoint's ID."`
 	TenantID       apitypes.NullString `json:"tenant_id" doc:"The endpoint's tenant, or null."`
 	URL            string              `json:"url" doc:"The receiver's URL, with its query and token-like path segments hidden. Empty for a pull endpoint."`
-	State          string              `json:"state" enum:"failing,disabled,paused,held,delayed" doc:"Why the endpoint needs attention. It is held if its tenant or partner is suspended or the installation is paused, and delayed if it works but a delivery has waited over five minutes for its first attempt."`
+	State          string              `json:"state" enum:"failing,degraded,disabled,paused,held,delayed" doc:"Why the endpoint needs attention. It is held if its tenant or partner is suspended or the installation is paused, and delayed if it works but a delivery has waited over five minutes for its first attempt."`
 	DisabledReason apitypes.NullString `json:"disabled_reason" doc:"Why the endpoint is disabled, or null."`
 	Pending        int                 `json:"pending" doc:"The number of pending deliveries, up to 10,000."`
 	LastError      apitypes.NullString `json:"last_error" doc:"The error code of the latest attempt, or null if it succeeded."`
@@ -76,8 +77,8 @@ func (s *Service) trouble(ep *surehook.Endpoint) string {
 		return "paused"
 	case s.e.Held(ep):
 		return "held"
-	case ep.Health.ConsecutiveFailures+ep.Health.ExpressionFailures > 0:
-		return "failing"
+	case ep.Health.Failures() > 0:
+		return string(endpointstate.AfterFailures(ep.Health.Failures()))
 	case s.e.Paused():
 		return "held"
 	}

@@ -33,7 +33,7 @@ func TestAFailingEndpointNeedsItsOwnTenantsAttention(t *testing.T) {
 	if got.FailingSince.IsZero() {
 		t.Error("failing_since is null, want the time of the first failure")
 	}
-	want := status.TroubledEndpoint{WebhookID: id, TenantID: "acme", URL: got.URL, State: "failing", Pending: 1,
+	want := status.TroubledEndpoint{WebhookID: id, TenantID: "acme", URL: got.URL, State: "degraded", Pending: 1,
 		LastError: "status_5xx", LastStatus: 500, FailingSince: got.FailingSince}
 	if got != want {
 		t.Errorf("got %+v, want %+v", got, want)

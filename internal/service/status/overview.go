@@ -19,7 +19,8 @@ import (
 // EndpointCounts counts endpoints, each once.
 type EndpointCounts struct {
 	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, or that have no attempts."`
-	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Degraded int64 `json:"degraded" doc:"Enabled endpoints whose latest attempt failed, but that are not failing yet."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints with four or more failures in a row."`
 	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
 	Disabled int64 `json:"disabled"`
 }
@@ -47,7 +48,7 @@ func (s *Service) GetOverview(ctx context.Context, c *access.Principal, in GetOv
 	if err != nil {
 		return nil, err
 	}
-	webhooks := EndpointCounts{Healthy: st.Healthy, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	webhooks := EndpointCounts{Healthy: st.Healthy, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 	return &Overview{Webhooks: webhooks, States: endpointStates(st), Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
 }
 

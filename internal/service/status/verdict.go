@@ -51,13 +51,14 @@ type DeliverySummary struct {
 type EndpointStates struct {
 	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, and pull endpoints."`
 	Unproven int64 `json:"unproven" doc:"Enabled endpoints that have had no delivery yet."`
-	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Degraded int64 `json:"degraded" doc:"Enabled endpoints whose latest attempt failed, but that are not failing yet."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints with four or more failures in a row."`
 	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
 	Disabled int64 `json:"disabled" doc:"Disabled endpoints."`
 }
 
 func endpointStates(st storage.EndpointCounts) EndpointStates {
-	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 }
 
 // GetStatusRequest is the input of GetStatus.

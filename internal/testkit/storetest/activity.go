@@ -160,7 +160,7 @@ func unprovenEndpoints(e *env, activity storage.Activity) {
 	e.attempt(e.endpoint(), 1, surehook.DecisionFail)
 	got, err := activity.CountEndpoints(e.ctx, surehook.Viewer{})
 	e.ok(err)
-	e.same("the counts", got, storage.EndpointCounts{Healthy: 2, Failing: 1, DeadLetters: 1, Unproven: 1})
+	e.same("the counts", got, storage.EndpointCounts{Healthy: 2, Degraded: 1, DeadLetters: 1, Unproven: 1})
 }
 
 func inTenant(tenant string) func(*surehook.Endpoint) {
@@ -185,7 +185,7 @@ func tenantSums(e *env, activity storage.Activity) {
 	got, err := activity.TenantActivity(e.ctx, surehook.Viewer{}, []string{"acme", "globex", "initech"})
 	e.ok(err)
 	e.same("the tenants", got, map[string]storage.TenantActivity{
-		"acme":   {Endpoints: 5, Disabled: 1, Paused: 1, Failing: 1, Unproven: 1, Unreliable: 1, Pending: 3},
+		"acme":   {Endpoints: 5, Disabled: 1, Paused: 1, Degraded: 1, Unproven: 1, Unreliable: 1, Pending: 3},
 		"globex": {Endpoints: 1},
 	})
 }

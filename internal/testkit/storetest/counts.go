@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/storage"
 )
 
@@ -27,16 +28,21 @@ func countFailing(e *env) {
 	}
 	e.same("nothing", counts(), storage.Counts{Leases: 1})
 	eps := []*surehook.Endpoint{e.endpoint(), e.endpoint(), e.endpoint()}
-	for n := 1; n <= storage.FailingFrom; n++ {
+	for n := 1; n <= endpointstate.FailingFrom; n++ {
 		e.clock.Advance(time.Second)
 		for _, d := range e.publish(true, eps...) {
 			e.record(e.outcome(d, surehook.DecisionFail))
 		}
 		want := storage.Counts{Leases: 1}
-		if n == storage.FailingFrom {
+		if n == endpointstate.FailingFrom {
 			want.Failing = 3
 		}
 		e.same("failing", counts(), want)
+	}
+	for _, paused := range []bool{true, false} {
+		_, err := e.s.UpdateEndpoint(e.ctx, storage.EndpointChange{ID: eps[1].ID, Change: func(ep *surehook.Endpoint) error { ep.Limits.Paused = paused; return nil }})
+		e.ok(err)
+		e.same("a paused one is left out", counts().Failing == 2, paused)
 	}
 	e.clock.Advance(time.Second)
 	e.record(e.outcome(e.publish(true, eps[0])[0], surehook.DecisionComplete))

@@ -202,7 +202,7 @@ func endpointFilter(e *env) {
 		{surehook.EndpointFilter{Platform: true}, []string{failing.ID, paused.ID, plain.ID}},
 		{surehook.EndpointFilter{Enabled: &yes}, []string{failing.ID, paused.ID, plain.ID, t.ID}},
 		{surehook.EndpointFilter{State: surehook.Healthy}, []string{plain.ID, t.ID}},
-		{surehook.EndpointFilter{State: surehook.Failing}, []string{failing.ID}},
+		{surehook.EndpointFilter{State: surehook.Degraded}, []string{failing.ID}},
 		{surehook.EndpointFilter{State: surehook.Paused}, []string{paused.ID}},
 		{surehook.EndpointFilter{State: surehook.Disabled}, []string{p.ID}},
 		{surehook.EndpointFilter{Search: "SHOP.example.com/in"}, []string{paused.ID}},

@@ -128,12 +128,12 @@ func standing(e *env) {
 		ep.Sentinel = &surehook.Sentinel{Until: forever, Status: surehook.SentinelActive}
 	}) // isn't counted
 	for of, want := range map[surehook.Viewer]storage.EndpointCounts{
-		{}:                {Healthy: 2, Unproven: 1, Failing: 2, Paused: 1, Disabled: 1, Pending: 2, DeadLetters: 1},
-		{Tenant: "t1"}:    {Failing: 1, Pending: 1},
-		{Tenant: "t2"}:    {Failing: 1, DeadLetters: 1},
+		{}:                {Healthy: 2, Unproven: 1, Degraded: 2, Paused: 1, Disabled: 1, Pending: 2, DeadLetters: 1},
+		{Tenant: "t1"}:    {Degraded: 1, Pending: 1},
+		{Tenant: "t2"}:    {Degraded: 1, DeadLetters: 1},
 		{Tenant: "t3"}:    {Disabled: 1},
-		{Partner: "p"}:    {Healthy: 1, Unproven: 1, Failing: 1, Pending: 2},
-		{Partner: "q"}:    {Paused: 1, Failing: 1, DeadLetters: 1},
+		{Partner: "p"}:    {Healthy: 1, Unproven: 1, Degraded: 1, Pending: 2},
+		{Partner: "q"}:    {Paused: 1, Degraded: 1, DeadLetters: 1},
 		{Tenant: "other"}: {},
 	} {
 		got, err := e.s.CountEndpoints(e.ctx, of)

@@ -8,8 +8,8 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// hasFailuresSQL holds for an endpoint e that is failing, unless it is disabled or paused.
-const hasFailuresSQL = `(e.consecutive_failures > 0 OR e.expression_failures > 0)`
+// FailingSQL selects the endpoints e that storage.Counts counts as failing.
+var FailingSQL = row.HasFailuresSQL + ` AND e.deleted = false AND ` + row.StateSQL + ` = 'failing' AND ` + notASentinel
 
 // unprovenSQL holds for an endpoint e with a URL that has never had a successful attempt.
 const unprovenSQL = `(e.last_success_at = 0 AND e.inbox = 0)`
@@ -31,13 +31,14 @@ func (x activity) CountEndpoints(ctx context.Context, v surehook.Viewer) (out st
 		}
 		// The state is costly to compute for many endpoints, so cheap conditions come first, and the healthy ones are the rest.
 		var all int64
-		err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE `+hasFailuresSQL+` AND `+row.StateSQL+` = 'failing'),
+		err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE `+row.HasFailuresSQL+` AND `+row.StateSQL+` = 'failing'),
+			count(*) FILTER (WHERE `+row.HasFailuresSQL+` AND `+row.StateSQL+` = 'degraded'),
 			count(*) FILTER (WHERE `+row.StateSQL+` = 'paused'), count(*) FILTER (WHERE NOT e.enabled),
 			count(*) FILTER (WHERE `+unprovenSQL+` AND `+row.StateSQL+` = 'healthy'),
 			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
 			FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+` AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`,
-			args, []any{&all, &out.Failing, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
-		out.Healthy = all - out.Failing - out.Paused - out.Disabled
+			args, []any{&all, &out.Failing, &out.Degraded, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
+		out.Healthy = all - out.Failing - out.Degraded - out.Paused - out.Disabled
 		return err
 	})
 	if err != nil {

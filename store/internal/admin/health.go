@@ -75,7 +75,7 @@ func NewJudge(r storage.RecordRequest, now time.Time) Judge {
 }
 
 // Decide returns the verdict on an endpoint. See Tally.Failing for the duties of the caller.
-func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
+func (j Judge) Decide(st Standing, t *Tally) Verdict {
 	// Attempts have the times of the node that made them, and stored health has the store's.
 	skew := t.end.Sub(j.now)
 	if skew.Abs() <= recordingDelay {
@@ -95,10 +95,9 @@ func (j Judge) Decide(tx Tx, st Standing, t *Tally) (Verdict, error) {
 		v.reason = ""
 	}
 
-	var err error
-	v.Failing, err = t.Failing(tx, st.Failing, st.Health, v.Health)
+	v.Failing = t.Failing(st.Failing, st.Health, v.Health)
 	v.Changed = v.Changed || v.Failing != st.Failing || v.expired > 0
-	return v, err
+	return v
 }
 
 // excludedMS returns Standing.ExcludedMS for the health after a batch.

@@ -12,7 +12,6 @@ import (
 )
 
 // failingAttempt is the attempt whose failure Svix reports as message.attempt.failing.
-// It also makes an endpoint failing if nothing succeeded there in between.
 const failingAttempt = 4
 
 // messageLimits are in the order of their topics, which follow the native ones.

@@ -1,23 +1,23 @@
 package admin
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
 	"github.com/surehook/surehook/internal/core/endpoint/retry"
 	"github.com/surehook/surehook/internal/core/storage"
-	"github.com/surehook/surehook/store/internal/row"
 )
 
 // Tally collects one endpoint's newly stored attempts in a batch, for its health
 // and its operational events. A repeated batch stores none, so it emits nothing.
 type Tally struct {
 	storage.HealthTally
-	end              time.Time           // when the last attempt finished, by the clock of the node that made it
-	success, failure *surehook.Attempt   // the last of each
-	retried          []*surehook.Attempt // failures that are at least their delivery's fourth attempt
-	expired          int                 // deliveries that ended for their age
+	end              time.Time         // when the last attempt finished, by the clock of the node that made it
+	success, failure *surehook.Attempt // the last of each
+	expired          int               // deliveries that ended for their age
 	exhausted        []notice
 	health           []notice
 	messages         []notice // in Svix's format
@@ -45,11 +45,8 @@ func (t *Tally) Add(o *storage.Outcome) {
 	if !reportable(a) {
 		return
 	}
-	if !a.Code.Ours() {
+	if !a.Code.Ours() || a.Code == surehook.FilterFailed || a.Code == surehook.TransformFailed {
 		t.failure = a
-		if a.Number >= failingAttempt {
-			t.retried = append(t.retried, a)
-		}
 	}
 	if o.Decision == surehook.DecisionFail && !a.Late && a.Code != surehook.EndpointDisabled && a.Code != surehook.EventUnavailable {
 		t.exhausted = append(t.exhausted, attemptNotice(surehook.TypeDeliveryExhausted, a))
@@ -62,62 +59,34 @@ func (t *Tally) Add(o *storage.Outcome) {
 //
 // EmitOutcomes reports the transition that the last call found. If there is one,
 // the caller must hold the endpoint's lock and store the result.
-func (t *Tally) Failing(tx Tx, was bool, before, h surehook.Health) (bool, error) {
+func (t *Tally) Failing(was bool, before, h surehook.Health) bool {
 	t.health = nil
 	t.startedFailing = nil
 	t.resumed = false
 	if t.success != nil && h.LastSuccessAt.After(before.LastSuccessAt) {
 		t.resumed = before.LastFailureAt.After(before.LastSuccessAt)
 	}
+	failing := endpointstate.AfterFailures(h.Failures()) == surehook.Failing
 	if was {
-		if t.success == nil || h.ConsecutiveFailures >= storage.FailingFrom {
+		if t.success == nil || failing {
 			t.resumed = false
-			return true, nil
+			return true
 		}
 		t.health = []notice{attemptNotice(surehook.TypeEndpointRecovered, t.success)}
 		t.resumed = true
-		return false, nil
+		return false
 	}
-	cause, err := t.failingCause(tx, h)
-	if err != nil {
-		return false, err
+	if !failing || t.failure == nil {
+		return false
 	}
-	if cause == nil {
-		return false, nil
-	}
-	n := attemptNotice(surehook.TypeEndpointFailing, cause)
-	n.Data.ConsecutiveFailures = h.ConsecutiveFailures
-	n.Data.FailingSince = h.FirstFailureAt.UTC().Truncate(time.Millisecond)
+	since := cmp.Or(h.FirstFailureAt, t.failure.CreatedAt) // a failed expression stores no time
+	n := attemptNotice(surehook.TypeEndpointFailing, t.failure)
+	n.Data.ConsecutiveFailures = h.Failures()
+	n.Data.FailingSince = since.UTC().Truncate(time.Millisecond)
 	t.health = []notice{n}
-	t.startedFailing = new(failureNotice(storage.Failing, cause, h.FirstFailureAt))
+	t.startedFailing = new(failureNotice(storage.Failing, t.failure, since))
 	t.resumed = false
-	return true, nil
-}
-
-// failingCause returns the attempt that makes an endpoint failing, or nil: since the last
-// success, ten attempts have failed, or four of one delivery.
-func (t *Tally) failingCause(tx Tx, h surehook.Health) (*surehook.Attempt, error) {
-	if h.ConsecutiveFailures >= storage.FailingFrom {
-		return t.failure, nil
-	}
-	if h.ConsecutiveFailures < failingAttempt {
-		return nil, nil
-	}
-	for _, a := range t.retried {
-		if a.CreatedAt.Before(h.FirstFailureAt) {
-			continue
-		}
-		earlier, err := scalar[int](tx, "attempts", `SELECT count(*) FROM surehook.attempts
-			WHERE event_key = $1 AND `+unindexed+`endpoint_key = $2 AND number < $3 AND `+row.NotSucceeded+` AND created_at >= $4`,
-			a.EventKey, a.EndpointKey, a.Number, h.FirstFailureAt)
-		if err != nil {
-			return nil, err
-		}
-		if earlier+1 >= failingAttempt {
-			return a, nil
-		}
-	}
-	return nil, nil
+	return true
 }
 
 func attemptNotice(eventType string, a *surehook.Attempt) notice {

@@ -48,6 +48,8 @@ func (x activity) TenantActivity(ctx context.Context, v surehook.Viewer, tenants
 				t.Paused++
 			case state == surehook.Failing:
 				t.Failing++
+			case state == surehook.Degraded:
+				t.Degraded++
 			case e.unproven:
 				t.Unproven++
 			case recent[e.key].Unreliable():

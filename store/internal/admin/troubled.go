@@ -11,9 +11,9 @@ import (
 	"github.com/surehook/surehook/store/internal/row"
 )
 
-// brokenSQL holds for an endpoint e that is failing, or that Surehook has disabled for its receiver's failures or until a test.
+// brokenSQL holds for an endpoint e that is degraded or failing, or that Surehook has disabled for its receiver's failures or until a test.
 // The first condition is implied by the second, but is cheaper for healthy endpoints, and admits PostgreSQL's index endpoints_broken.
-const brokenSQL = `(e.enabled = false OR ` + hasFailuresSQL + `) AND (` + row.StateSQL + ` = 'failing'
+var brokenSQL = `(e.enabled = false OR ` + row.HasFailuresSQL + `) AND (` + row.StateSQL + ` IN ('degraded', 'failing')
 	OR e.enabled = false AND e.disabled_reason IN ('` + surehook.ReasonFailing + `', '` + surehook.ReasonGone + `', '` + surehook.ReasonURLChanged + `'))`
 
 // unattempted is the condition of the index pending_first.

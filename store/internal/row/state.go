@@ -1,7 +1,19 @@
 package row
 
+import (
+	"strconv"
+
+	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
+)
+
+// HasFailuresSQL holds for an endpoint e that is degraded or failing, unless it is disabled or paused.
+// Stating it admits the stores' indexes of such endpoints.
+const HasFailuresSQL = `(e.consecutive_failures > 0 OR e.expression_failures > 0)`
+
 // StateSQL gives the surehook.EndpointState of the endpoint e, on both stores.
-const StateSQL = `CASE WHEN NOT e.enabled THEN 'disabled' WHEN e.limits LIKE '%"paused":true%' THEN 'paused' WHEN e.consecutive_failures > 0 OR e.expression_failures > 0 THEN 'failing' ELSE 'healthy' END`
+var StateSQL = `CASE WHEN NOT e.enabled THEN 'disabled' WHEN e.limits LIKE '%"paused":true%' THEN 'paused'
+	WHEN e.consecutive_failures + e.expression_failures >= ` + strconv.Itoa(endpointstate.FailingFrom) + ` THEN 'failing'
+	WHEN ` + HasFailuresSQL + ` THEN 'degraded' ELSE 'healthy' END`
 
 // CountedSQL matches the attempts that statistics count. It leaves out tests, interrupted attempts, and deliveries
 // that ended while they waited, but not those that the endpoint's expressions failed.

@@ -30,7 +30,7 @@ type page struct {
 	Problem string
 	Chosen  []string // the dead letters that were selected in the submitted form
 
-	Failing []display.Endpoint // some of the failing endpoints, if the list is empty
+	Failing []display.Endpoint // some of the failing endpoints, or else of the degraded ones, if the list is empty
 }
 
 // maxFailing limits the failing endpoints that an empty list names.
@@ -123,11 +123,15 @@ func render(v *session.Visit, status int, p page) error {
 	}
 	p.More = tables.More(p.Query, p.Next)
 	if len(p.Items) == 0 && p.Outcome == nil { // just after a replay, an endpoint has had no time to recover
-		failing, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: maxFailing}, State: "failing", Search: in.WebhookID, TenantID: in.TenantID})
-		if err != nil {
-			return err
+		for _, state := range []string{"failing", "degraded"} {
+			found, err := display.ListEndpoints(v, endpoints.ListWebhooksRequest{Listing: paging.Listing{Limit: maxFailing}, State: state, Search: in.WebhookID, TenantID: in.TenantID})
+			if err != nil {
+				return err
+			}
+			if p.Failing = found.Items; len(p.Failing) > 0 {
+				break
+			}
 		}
-		p.Failing = failing.Items
 	}
 	return v.ShowAs(status, "letters.html", p)
 }

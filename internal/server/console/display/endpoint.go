@@ -80,7 +80,7 @@ func (e Endpoint) State() string {
 	case state.Has(endpointstate.Paused):
 		return "paused"
 	case e.Failures() > 0:
-		return "failing"
+		return string(endpointstate.AfterFailures(int(e.Failures())))
 	case e.Pulled(): // an inbox has no receiver that could fail
 		return "healthy"
 	case e.LastSuccessAt.IsZero():
@@ -88,6 +88,9 @@ func (e Endpoint) State() string {
 	}
 	return "healthy"
 }
+
+// HasErrors reports whether the endpoint is degraded or failing.
+func (e Endpoint) HasErrors() bool { return e.State() == "degraded" || e.State() == "failing" }
 
 // Failures counts the failed requests and expressions since the last success.
 func (e Endpoint) Failures() int64 { return int64(e.ConsecutiveFailures + e.ExpressionFailures) }

@@ -28,7 +28,7 @@ func list(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	if shown.Get("state") == "failing" {
+	if state := shown.Get("state"); state == "failing" || state == "degraded" {
 		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending, a.Pending) })
 	}
 	return v.Show("endpoints.html", listPage{l, shown, tables.More(shown, l.Next)})

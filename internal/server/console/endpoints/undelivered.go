@@ -29,7 +29,7 @@ func (p *Page) awaitsRetry(count history.Undelivered) bool {
 	if count.Pending == 0 {
 		return false
 	}
-	return p.Endpoint.State() == "failing" || !p.Next().IsZero()
+	return p.Endpoint.HasErrors() || !p.Next().IsZero()
 }
 
 // Primary names the action that the endpoint needs most. Only its button is emphasized.

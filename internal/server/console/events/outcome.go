@@ -116,7 +116,7 @@ func (p *page) findBlocker(v *session.Visit) {
 		return
 	}
 	d := &p.Deliveries[0]
-	if d.State() != "pending" || d.Endpoint == nil || d.Endpoint.State() != "failing" {
+	if d.State() != "pending" || d.Endpoint == nil || !d.Endpoint.HasErrors() {
 		return
 	}
 	in := history.ListWebhookAttemptsRequest{ByWebhook: apitypes.ByWebhook{ID: d.WebhookID}, Listing: paging.Listing{Limit: 1}}
