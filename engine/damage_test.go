@@ -227,6 +227,9 @@ func TestFailingAppendsAreReportedWhileOthersSucceed(t *testing.T) {
 		if err := b.StoreFailure(); err == nil || !strings.Contains(err.(*surehook.Error).Message, "broken_rule") { //nolint:errorlint // the outermost message is shown
 			t.Errorf("the failure is %v, want the database's reason", err)
 		}
+		if !storage.IsPartial(b.StoreFailure()) {
+			t.Error("the failure counts for all tenants, want it to be partial")
+		}
 		b.publishFor("acme", "a")
 		if err := b.StoreFailure(); err != nil {
 			t.Errorf("the failure is %v after a success, want none", err)

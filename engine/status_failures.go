@@ -99,7 +99,7 @@ func (p *partialFailures) failure(now time.Time) error {
 	if total < lastingFailures {
 		return nil
 	}
-	return surehook.Errorf(surehook.CodeOf(latest.err), "%s keeps failing: %s", write, causeOf(latest.err)).WithCause(latest.err)
+	return surehook.Errorf(surehook.CodeOf(latest.err), "%s keeps failing: %s", write, causeOf(latest.err)).WithCause(storage.Partial(latest.err))
 }
 
 // causeOf describes a store's error to the operator. An internal error has no message of its own,

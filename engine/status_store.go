@@ -77,7 +77,7 @@ func (s *watchedStore) failure() error {
 		if storage.IsDiskFull(err) {
 			return err
 		}
-		if other == nil {
+		if err != nil && (other == nil || storage.IsPartial(other)) { // a failure for all tenants comes first
 			other = err
 		}
 	}

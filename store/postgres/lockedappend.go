@@ -14,7 +14,7 @@ import (
 const shortPatience = 3 * time.Second
 
 var (
-	errOwnerLocked = storage.Locked(unavailable("another database session has locked an event's owner; try again", nil))
+	errOwnerLocked = storage.Partial(storage.Locked(unavailable("another database session has locked an event's owner; try again", nil)))
 	errEventLocked = storage.Locked(unavailable(lockedMessage+"; try again", nil))
 )
 

@@ -33,6 +33,9 @@ func report(out *kit.Output, s client.Status) error {
 	if err := out.Fields(facts...); err != nil {
 		return err
 	}
+	if s.Deliveries == nil && s.Healthy {
+		out.Line("The server is too busy to count the deliveries.")
+	}
 	if s.Deliveries == nil || len(s.Deliveries.NeedsAttention) == 0 {
 		return nil
 	}

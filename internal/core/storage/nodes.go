@@ -68,6 +68,8 @@ type NodeEntry struct {
 type NodeProblem struct {
 	Code  string `json:"code"`
 	Cause string `json:"cause"`
+	// Partial is set if the problem's cause is a Partial error.
+	Partial bool `json:"partial,omitempty"`
 }
 
 // EncryptionKey returns the ID of the master key with which the node encrypts, or "" if it is unknown.

@@ -24,7 +24,9 @@ func (s *Service) ShareProblems(ctx context.Context, problems []StatusProblem, d
 		_, err := s.store.PutSetting(ctx, diskFullSetting, []byte(s.policy.StoreNow().Add(duration).Format(time.RFC3339)), true)
 		return err
 	}
-	s.parts.ShareProblems(apitypes.MapSlice(problems, func(p StatusProblem) storage.NodeProblem { return storage.NodeProblem{Code: p.Code, Cause: p.Cause} }))
+	s.parts.ShareProblems(apitypes.MapSlice(problems, func(p StatusProblem) storage.NodeProblem {
+		return storage.NodeProblem{Code: p.Code, Cause: p.Cause, Partial: p.partial}
+	}))
 	return nil
 }
 
@@ -54,16 +56,28 @@ func (s *Service) registry(ctx context.Context) (*storage.NodeList, error) {
 
 // addOtherNodes appends the problems of the other running nodes, unless their code is listed already.
 func addOtherNodes(problems []StatusProblem, registry *storage.NodeList) []StatusProblem {
+	for _, problem := range otherNodesProblems(registry) {
+		if !HasProblem(problems, problem.Code) {
+			problems = append(problems, problem)
+		}
+	}
+	return problems
+}
+
+// otherNodesProblems returns the problems that the other running nodes have shared.
+func otherNodesProblems(registry *storage.NodeList) []StatusProblem {
+	var problems []StatusProblem
 	for _, node := range registry.Running() {
 		if node.Lease == registry.Self.Lease {
 			continue
 		}
 		for _, shared := range node.Problems {
-			if HasProblem(problems, shared.Code) || shared.Code == ProblemPaused { // each node reads the pause itself
+			if shared.Code == ProblemPaused { // each node reads the pause itself
 				continue
 			}
 			problem := newProblem(shared.Code, strings.Replace(shared.Cause, "This node", "That node", 1))
 			problem.Node = apitypes.NullString(node.Name)
+			problem.partial = shared.Partial
 			problems = append(problems, problem)
 		}
 	}

@@ -124,7 +124,9 @@ func storeProblem(err error) StatusProblem {
 	if storage.IsDiskFull(err) {
 		code = ProblemDiskFull
 	}
-	return newProblem(code, storeFailing+apitypes.PublicMessage(err))
+	problem := newProblem(code, storeFailing+apitypes.PublicMessage(err))
+	problem.partial = storage.IsPartial(err)
+	return problem
 }
 
 // backgroundProblems returns at most one problem of each code.

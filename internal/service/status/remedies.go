@@ -48,6 +48,8 @@ type StatusProblem struct { //nolint:revive // the API has a schema named Proble
 	Source     apitypes.NullString `json:"source" doc:"The source's name, if the problem is a source's."`
 	Node       apitypes.NullString `json:"node" doc:"The node that has the problem, unless it is the one that served the request."`
 	RunbookURL string              `json:"runbook_url" doc:"The runbook's section on this code, on this server."`
+
+	partial bool // only single tenants or endpoints are affected
 }
 
 // newProblem takes a cause without a final period. RunbookURL is only a path, because the

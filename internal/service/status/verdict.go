@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -30,7 +31,7 @@ type Status struct {
 
 	Pause *PauseView `json:"pause,omitempty" doc:"The pause of the whole installation. Absent unless it is paused."`
 
-	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them."`
+	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them, or the server is too busy."`
 
 	Sources       []SourceStatus `json:"sources" doc:"The event sources. Empty for a tenant's or partner's key."`
 	Nodes         []NodeView     `json:"nodes" doc:"The nodes, oldest first. In a cluster, a name ends with the node's address, and a node counts as lost once it has stopped responding. Empty for a tenant's or partner's key."`
@@ -84,10 +85,13 @@ func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in GetStat
 	if err == nil && !in.VerdictOnly {
 		out.Deliveries, err = s.deliveries(ctx, c, in)
 	}
+	_, busy := errors.AsType[*access.RateLimitError](err)
 	switch {
 	case err == nil:
 		return out, nil
 	case out != nil && !out.Healthy: // the problems explain why the figures are missing
+		return out, nil
+	case out != nil && busy: // the figures got no turn
 		return out, nil
 	case surehook.CodeOf(err) == surehook.Unavailable:
 		return Outage(err), nil
@@ -148,7 +152,7 @@ func ofStore(p StatusProblem) bool { return p.Code == ProblemStoreFailing || p.C
 
 // affectsAll reports whether a problem can affect every tenant.
 func affectsAll(p StatusProblem) bool {
-	return ofStore(p) || slices.Contains([]string{ProblemNoDeliveringNode, ProblemResolverUnreachable, ProblemProxyUnreachable}, p.Code)
+	return ofStore(p) && !p.partial || slices.Contains([]string{ProblemNoDeliveringNode, ProblemResolverUnreachable, ProblemProxyUnreachable}, p.Code)
 }
 
 // tenantVerdict lists no problems, because their causes name nodes and other tenants' endpoints.
@@ -157,7 +161,7 @@ func (s *Service) tenantVerdict(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	problems := addOtherNodes(s.NodeProblems(), registry)
+	problems := append(s.NodeProblems(), otherNodesProblems(registry)...)
 	out := newStatus(nil)
 	if slices.ContainsFunc(problems, affectsAll) || s.diskFullElsewhere(ctx) {
 		out.Healthy = false

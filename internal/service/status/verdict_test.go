@@ -1,15 +1,20 @@
 package status_test
 
 import (
+	"context"
 	"encoding/json"
 	"net/http"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/jackc/pgx/v5"
+
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/engine"
+	"github.com/surehook/surehook/internal/core/system/budget"
 	"github.com/surehook/surehook/internal/service"
+	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apikeys"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/status"
@@ -67,4 +72,40 @@ func TestEachCallerSeesOnlyItsOwnDeliveries(t *testing.T) {
 			t.Errorf("globex has healthy %v and %+v, want a healthy server, no delay, and one failing endpoint with one delivery", globex.Healthy, d)
 		}
 	})
+}
+
+func TestABusyServerStillGivesItsVerdict(t *testing.T) {
+	n := servicetest.Start(t, service.Options{Engine: enginetest.Start(t, engine.Options{}), Limits: access.RequestLimits{ExpensiveRequests: 1}})
+	newRequest := func() *access.Principal {
+		ctx, request := budget.NewRequest(t.Context())
+		t.Cleanup(request.Release)
+		caller := n.Caller(t, servicetest.Keys[0])
+		caller.Attach(ctx)
+		return caller
+	}
+	servicetest.Must(n.Status.GetStatus(t.Context(), newRequest(), status.GetStatusRequest{})) // it keeps the only turn
+	got, err := n.Status.GetStatus(t.Context(), newRequest(), status.GetStatusRequest{})
+	if err != nil || !got.Healthy || got.Deliveries != nil {
+		t.Errorf("the status is %+v, with the error %v, want a healthy one without deliveries", got, err)
+	}
+}
+
+func TestALockedOwnerLeavesOtherTenantsHealthy(t *testing.T) {
+	dsn := enginetest.Database(t)
+	e := enginetest.Start(t, engine.Options{Store: enginetest.Open(t, dsn)})
+	n := servicetest.Start(t, service.Options{Engine: e})
+	owned := surehook.Event{Type: "order.paid", Tenant: "acme", Owner: "ann", Data: []byte("1")}
+	servicetest.Must(e.Publish(t.Context(), owned))
+	application := servicetest.Must(pgx.Connect(t.Context(), dsn))
+	t.Cleanup(func() { _ = application.Close(context.Background()) })
+	servicetest.Must(application.Exec(t.Context(), `BEGIN; SELECT FROM surehook.owners FOR UPDATE`))
+	if _, err := e.Publish(t.Context(), owned); err == nil {
+		t.Fatal("the event was stored, want a failure")
+	}
+	if got := statusFor(t, n, ""); !status.HasProblem(got.Problems, status.ProblemStoreFailing) {
+		t.Errorf("the operator's problems are %+v, want store_failing", got.Problems)
+	}
+	if got := statusFor(t, n, "globex"); !got.Healthy {
+		t.Errorf("another tenant is told %q, want a healthy server", got.Summary)
+	}
 }
