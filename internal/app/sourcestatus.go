@@ -16,6 +16,10 @@ import (
 func (a *App) trackSources(ctx context.Context, cfg config.Config, e *engine.Engine, m *metrics) *source.Tracker {
 	store := engineparts.Of(e).Store
 	tracker := source.NewTracker(source.TrackerOptions{Sources: cfg.Sources, Store: store, Shared: store.Cluster() != nil, Retain: engineparts.Of(e).Retain,
+		Restored: func() bool {
+			pause, _ := engineparts.Of(e).WatchPause()
+			return pause != nil && pause.Restored
+		},
 		Clock: engineparts.Of(e).Background.Clock, Logger: a.log, Trigger: a.trigger("source status")})
 	tracker.Start(ctx)
 	a.stack.push("the status of sources", func(ctx context.Context) error {

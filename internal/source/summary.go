@@ -34,6 +34,8 @@ func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
 	if t == nil {
 		return nil, nil
 	}
+	// A restored store reads no broker or table, and has the reports of the backup's nodes.
+	restored := t.opt.Restored != nil && t.opt.Restored()
 	own := make(map[string]storage.SourceReport, len(t.statuses))
 	for name, s := range t.statuses {
 		own[name] = s.snapshot()
@@ -55,15 +57,19 @@ func (t *Tracker) List(ctx context.Context) ([]*Summary, error) {
 		case ours && n.ID == t.node:
 			r.Reported = n.Counts // the part that these totals include
 			own[n.Source] = r
-		case s != nil && t.opt.Shared && !n.Silent:
+		case s != nil && t.opt.Shared && !n.Silent && !restored:
 			s.addNode(&n, false)
 		}
 	}
 	for name, r := range own {
+		if restored && r.Type != TypeWebhook {
+			r.Node.State = string(Stopped)
+			r.Node.Lag = -1
+		}
 		summaries[name].addOwn(&r)
 	}
 	for _, name := range t.Unread() { // it may have started or been retired since the last heartbeat
-		if s := summaries[name]; s != nil && s.State == Stopped {
+		if s := summaries[name]; s != nil && s.State == Stopped && !restored {
 			s.Unread = true
 			s.Warning = unreadWarning(name)
 		}

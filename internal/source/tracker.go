@@ -30,13 +30,14 @@ const (
 
 // TrackerOptions configures a Tracker.
 type TrackerOptions struct {
-	Sources []Config
-	Store   storage.Sources
-	Shared  bool                 // whether other nodes can use the store
-	Retain  func() time.Duration // of events, which refusals that expire do not outlast; 0 or a nil function is forever
-	Clock   *clock.Guard         // nothing expires while it is in doubt; nil trusts the clock
-	Logger  *slog.Logger
-	Trigger background.Trigger // optional; lets a test request a run
+	Sources  []Config
+	Store    storage.Sources
+	Shared   bool                 // whether other nodes can use the store
+	Retain   func() time.Duration // of events, which refusals that expire do not outlast; 0 or a nil function is forever
+	Clock    *clock.Guard         // nothing expires while it is in doubt; nil trusts the clock
+	Restored func() bool          // whether the store is paused after a restore; nil is never
+	Logger   *slog.Logger
+	Trigger  background.Trigger // optional; lets a test request a run
 }
 
 // Tracker shares the status of this node's sources through the store, and reads that of all nodes.

@@ -250,3 +250,22 @@ func TestWholeWebhooksStayWithinTheBudgetAndAreNotEvicted(t *testing.T) {
 		}
 	})
 }
+
+func TestARestoredStoreShowsNoSourceAsRunning(t *testing.T) {
+	enginetest.OneStore(t, func(t *testing.T, dsn string) {
+		store := openSources(t, dsn)
+		orders := storage.SourceID{Name: "orders", Type: source.TypeKafka}
+		ofBackup := storage.SourceNode{Source: orders.Name, ID: "former", State: string(source.Running), Lag: 9}
+		check(t, store.ReportSources(t.Context(), []storage.SourceReport{{SourceID: orders, Node: ofBackup}}))
+		restored := true
+		n := node{Tracker: source.NewTracker(source.TrackerOptions{Sources: []source.Config{{Name: orders.Name, Type: orders.Type}},
+			Store: store, Shared: true, Restored: func() bool { return restored }})}
+		if got := n.first(t); got.State != source.Stopped || got.Lag >= 0 || len(got.Nodes) > 0 {
+			t.Errorf("the source is %+v, want it stopped, without a lag or nodes", got)
+		}
+		restored = false
+		if got := n.first(t); len(got.Nodes) != 2 {
+			t.Errorf("after resuming, the source has the nodes %+v, want both", got.Nodes)
+		}
+	})
+}
