@@ -27,8 +27,9 @@ type SkippedLetters struct {
 
 // ReplayMatchingDeadLetters replays all dead letters that match f and can be replayed, each
 // endpoint's oldest events first. It ignores f.Data and f.Page. It may make several requests,
-// and returns the results so far with an error.
-func (c *Client) ReplayMatchingDeadLetters(ctx context.Context, f DeadLetterFilter) (BulkReplay, error) {
+// and returns the results so far with an error. If progress is not nil, it gets those results
+// after each request but the last.
+func (c *Client) ReplayMatchingDeadLetters(ctx context.Context, f DeadLetterFilter, progress func(BulkReplay)) (BulkReplay, error) {
 	in := struct {
 		WebhookID string    `json:"webhook_id,omitempty"`
 		TenantID  string    `json:"tenant_id,omitempty"`
@@ -45,6 +46,9 @@ func (c *Client) ReplayMatchingDeadLetters(ctx context.Context, f DeadLetterFilt
 		total.add(step)
 		if step.NextCursor == "" {
 			return total, nil
+		}
+		if progress != nil {
+			progress(total)
 		}
 		in.Cursor = step.NextCursor
 	}

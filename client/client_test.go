@@ -294,7 +294,7 @@ func changes(t *testing.T, c *client.Client, hook, ev, letter string) {
 	if got := must[client.CanceledDeliveries](t)(c.CancelDeliveries(ctx, client.Cancellation{TenantID: "nobody"}, nil)); got.Canceled != 0 {
 		t.Errorf("%+v", got)
 	}
-	if got := must[client.BulkReplay](t)(c.ReplayMatchingDeadLetters(ctx, client.DeadLetterFilter{TenantID: "nobody"})); got.Queued != 0 {
+	if got := must[client.BulkReplay](t)(c.ReplayMatchingDeadLetters(ctx, client.DeadLetterFilter{TenantID: "nobody"}, nil)); got.Queued != 0 {
 		t.Errorf("%+v", got)
 	}
 	must[client.Queued](t)(c.ReplayDelivery(ctx, hook, ev))

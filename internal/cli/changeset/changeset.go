@@ -41,8 +41,7 @@ func Run(ctx context.Context, c *kit.CLI, api *client.Client, set *Set) error {
 	c.WarnAll(planned.unlistedWarnings(set.ReportsDrift))
 	if !set.DryRun && refusal == nil && planned.hasChanges() {
 		if planned, err = set.send(ctx, api, false); err != nil {
-			c.Say("some changes may have been made; repeat the command to complete them")
-			return err
+			return c.Unfinished(err, kit.RepeatHint)
 		}
 		planned.Applied = true
 		for _, endpoint := range planned.Endpoints { // a dry run does not check subscriptions

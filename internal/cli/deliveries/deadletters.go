@@ -1,19 +1,15 @@
 package deliveries
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
-	"slices"
 	"strconv"
 
 	"github.com/spf13/cobra"
 
 	"github.com/surehook/surehook/client"
 	"github.com/surehook/surehook/internal/cli/kit"
-	"github.com/surehook/surehook/internal/core/endpoint/endpointstate"
-	"github.com/surehook/surehook/internal/core/text/shell"
 )
 
 // DeadLettersCmd returns the dead-letters command.
@@ -136,41 +132,6 @@ func deadExportCmd(c *kit.CLI) *cobra.Command {
 	return export
 }
 
-const lettersPerRequest = 100
-
-// each100 does something to the dead letters that are named, or to all that are
-// selected, in steps of what one request may name.
-func each100(ctx context.Context, api *client.Client, d *deadFlags, ids []string, do func([]string) error) error {
-	switch {
-	case len(ids) > 0 && d.any():
-		return kit.Usage("specify either IDs of failed deliveries or filter flags, not both")
-	case len(ids) == 0 && !d.any():
-		return kit.Usage("specify IDs of failed deliveries or a filter, such as --endpoint ID (or --subscriber ID for a relay)")
-	case len(ids) > 0:
-		for chunk := range slices.Chunk(ids, lettersPerRequest) {
-			if err := do(chunk); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	for letter, err := range api.DeadLetters(ctx, d.filter()) {
-		if err != nil {
-			return err
-		}
-		if ids = append(ids, letter.ID); len(ids) == lettersPerRequest {
-			if err := do(ids); err != nil {
-				return err
-			}
-			ids = ids[:0]
-		}
-	}
-	if len(ids) == 0 {
-		return nil
-	}
-	return do(ids)
-}
-
 func deadGetCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
 		Use: "get ID", Short: "Show a failed delivery", Args: kit.Exactly("ID"),
@@ -191,113 +152,4 @@ func deadGetCmd(c *kit.CLI) *cobra.Command {
 				"attempts", strconv.Itoa(d.Attempts), "failed at", kit.Moment(d.CreatedAt))
 		}),
 	}
-}
-
-func deadReplayCmd(c *kit.CLI) *cobra.Command {
-	var d deadFlags
-	replay := &cobra.Command{Use: "replay ID…", Short: "Replay failed deliveries by ID or filter",
-		Long: `Replay failed deliveries. With a filter, the command queues all that it can, oldest event
-first, and reports the others by reason. With IDs, it queues all of them or none.`,
-		Example: "  surehook dead-letters replay ded_7 ded_8\n  surehook dead-letters replay --endpoint whk_… --since 24h\n  surehook dead-letters replay --subscriber siem"}
-	replay.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
-		if len(args) == 0 && d.any() {
-			return replayMatching(ctx, c, api, d.filter())
-		}
-		if len(args) > lettersPerRequest { // oldest first, for ordered endpoints
-			slices.SortFunc(args, func(a, b string) int { return cmp.Or(len(a)-len(b), cmp.Compare(a, b)) })
-		}
-		var sum client.Queued
-		err := each100(ctx, api, &d, args, func(ids []string) error {
-			q, err := api.ReplayDeadLetters(ctx, ids)
-			sum.Queued, sum.InProgress = sum.Queued+q.Queued, sum.InProgress+q.InProgress
-			sum.Filtered += q.Filtered
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if c.JSON {
-			return c.Out.Value(sum)
-		}
-		c.Out.Line("%s queued", kit.Plural(sum.Queued, "delivery", "deliveries"))
-		if sum.Filtered > 0 {
-			c.Out.Line("%s not replayed: rejected by the endpoint's filter", failedDeliveries(c, sum.Filtered))
-		}
-		return nil
-	})
-	d.add(replay)
-	return replay
-}
-
-// replayMatching fails only if disabled endpoints kept it from queuing anything.
-func replayMatching(ctx context.Context, c *kit.CLI, api *client.Client, f client.DeadLetterFilter) error {
-	result, err := api.ReplayMatchingDeadLetters(ctx, f)
-	if err != nil {
-		return err
-	}
-	var filtered int
-	var disabled string
-	for _, s := range result.Skipped {
-		switch s.Reason {
-		case "filtered":
-			filtered += s.Count
-		case "endpoint_disabled":
-			disabled = s.WebhookID
-		}
-	}
-	if c.JSON {
-		err = c.Out.Value(struct {
-			client.BulkReplay
-			Filtered int `json:"filtered,omitempty"`
-		}{result, filtered})
-	} else {
-		c.Out.Line("%s queued", kit.Plural(result.Queued, "delivery", "deliveries"))
-		for _, s := range result.Skipped {
-			reason := s.Message
-			if s.WebhookID != "" {
-				reason += " (" + s.WebhookID + ")"
-			}
-			c.Out.Line("%s not replayed: %s", failedDeliveries(c, s.Count), reason)
-		}
-	}
-	if result.Queued == 0 && disabled != "" {
-		return kit.Fail(kit.ExitFailed, disabledRemedy(ctx, api, disabled), "nothing was replayed: the endpoint %s is disabled", disabled)
-	}
-	return err
-}
-
-// disabledRemedy returns the next step for the failed deliveries of a disabled endpoint.
-func disabledRemedy(ctx context.Context, api *client.Client, id string) string {
-	enable := "surehook endpoints update " + shell.Arg(id) + " --enable"
-	endpoint, err := api.Webhook(ctx, id)
-	if err != nil {
-		return enable // the usual remedy
-	}
-	if endpointstate.Decide(endpointstate.Facts{DisabledReason: kit.Deref(endpoint.DisabledReason)}).Ended {
-		return "it cannot be enabled again; create a new endpoint, and send the events to it with surehook endpoints replay"
-	}
-	return enable
-}
-
-func deadDiscardCmd(c *kit.CLI) *cobra.Command {
-	var d deadFlags
-	discard := &cobra.Command{Use: "discard ID…", Short: "Discard failed deliveries by ID or filter, keeping their attempts"}
-	discard.RunE = throughRelay(c, &d, func(ctx context.Context, api *client.Client, args []string) error {
-		gone := 0
-		err := each100(ctx, api, &d, args, func(ids []string) error {
-			n, err := api.DiscardDeadLetters(ctx, ids)
-			gone += n
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if c.JSON {
-			return c.Out.Value(map[string]int{"discarded": gone})
-		}
-		c.Out.Line("%s discarded", failedDeliveries(c, gone))
-		return nil
-	})
-	d.add(discard)
-	return discard
 }

@@ -105,20 +105,23 @@ func endpointsToSwitch(ctx context.Context, c *kit.CLI, api *client.Client, limi
 	return ids, nil
 }
 
-// setConcurrency updates the endpoints in order and stops at the first error.
+// setConcurrency updates the endpoints in order.
 func setConcurrency(ctx context.Context, c *kit.CLI, api *client.Client, ids []string, limit int) error {
 	var changed []client.Webhook
-	for _, id := range ids {
-		w, err := api.UpdateWebhook(ctx, id, client.WebhookPatch{Concurrency: &limit})
-		if err != nil {
-			c.Hint("Stopped at %s after changing %d of %d endpoints.", id, len(changed), len(ids))
-			return fmt.Errorf("%s: %w", id, err)
-		}
-		changed = append(changed, w)
-	}
-	return kit.List(c, kit.Each(changed), kit.Listing[client.Webhook]{None: "no endpoints to change", Head: []string{"ID", "CONCURRENCY", "URL"},
-		Fit: kit.Fit{Shorten: []string{"URL"}},
-		Row: func(w client.Webhook) []kit.Cell {
-			return []kit.Cell{kit.Text(w.ID), kit.Text(describeConcurrency(w)), kit.Text(w.URL)}
-		}})
+	bulk := kit.Bulk{Status: func() string { return fmt.Sprintf("%d of %d endpoints changed", len(changed), len(ids)) }, Result: func() error {
+		return kit.List(c, kit.Each(changed), kit.Listing[client.Webhook]{None: "no endpoints to change", Head: []string{"ID", "CONCURRENCY", "URL"},
+			Fit: kit.Fit{Shorten: []string{"URL"}},
+			Row: func(w client.Webhook) []kit.Cell {
+				return []kit.Cell{kit.Text(w.ID), kit.Text(describeConcurrency(w)), kit.Text(w.URL)}
+			}})
+	}}
+	return c.RunBulk(bulk, func(run *kit.BulkRun) error {
+		return run.InGroups(ids, 1, func(ids []string) error {
+			w, err := api.UpdateWebhook(ctx, ids[0], client.WebhookPatch{Concurrency: &limit})
+			if err == nil {
+				changed = append(changed, w)
+			}
+			return err
+		})
+	})
 }

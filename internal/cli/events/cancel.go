@@ -49,11 +49,8 @@ an event cannot be replayed.`,
 		case len(args) == 1 && !filtered && !in.DryRun:
 			return cancelOne(ctx, c, api, in)
 		}
-		got, err := cancelDeliveries(ctx, c, api, in)
-		if err != nil {
-			return err
-		}
-		return showCanceled(c, got, in.DryRun)
+		_, err := cancelDeliveries(ctx, c, api, in, func(client.CanceledDeliveries) bool { return true })
+		return err
 	})
 	return cc
 }
@@ -71,19 +68,20 @@ func cancelOne(ctx context.Context, c *kit.CLI, api *client.Client, in client.Ca
 	case status != http.StatusConflict && status != http.StatusForbidden:
 		return refused
 	}
-	got, err := cancelDeliveries(ctx, c, api, in)
+	stopped := func(got client.CanceledDeliveries) bool { return got.Canceled+got.InFlight > 0 }
+	got, err := cancelDeliveries(ctx, c, api, in, stopped)
 	switch {
 	case statusOf(err) == http.StatusForbidden: // a publisher's key cancels only scheduled events
 		return refused
 	case err != nil:
 		return err
-	case got.Canceled+got.InFlight == 0 && statusOf(refused) == http.StatusConflict:
+	case !stopped(got) && statusOf(refused) == http.StatusConflict:
 		c.Hint("%s has no pending deliveries; %s.", in.IDs[0], alreadySent(got))
 		return refused
-	case got.Canceled+got.InFlight == 0:
+	case !stopped(got):
 		return kit.Fail(kit.ExitFailed, "", "%s has no pending deliveries; %s", in.IDs[0], alreadySent(got))
 	}
-	return showCanceled(c, got, false)
+	return nil
 }
 
 // statusOf returns the HTTP status of the server's refusal, or 0.
@@ -94,21 +92,41 @@ func statusOf(err error) int {
 	return 0
 }
 
-// cancelDeliveries shows the progress. After an error, it says what was already done.
-func cancelDeliveries(ctx context.Context, c *kit.CLI, api *client.Client, in client.Cancellation) (client.CanceledDeliveries, error) {
-	verb := " canceled so far"
+// cancelDeliveries prints the result, unless show returns false for it.
+func cancelDeliveries(ctx context.Context, c *kit.CLI, api *client.Client, in client.Cancellation, show func(client.CanceledDeliveries) bool) (client.CanceledDeliveries, error) {
+	var sum client.CanceledDeliveries
+	verb := " canceled"
 	if in.DryRun {
-		verb = " found so far"
+		verb = " found"
 	}
-	progress := c.Progress()
-	got, err := api.CancelDeliveries(ctx, in, func(sum client.CanceledDeliveries) {
-		progress.Show("", kit.Plural(sum.Canceled, "delivery", "deliveries")+verb)
+	bulk := kit.Bulk{DryRun: in.DryRun, Status: func() string { return kit.Plural(sum.Canceled, "delivery", "deliveries") + verb }, Result: func() error {
+		if !show(sum) {
+			return nil
+		}
+		return showCanceled(c, sum, in.DryRun)
+	}}
+	err := c.RunBulk(bulk, func(run *kit.BulkRun) error {
+		send := func(ids []string) error {
+			earlier, group := sum, in
+			group.IDs = ids
+			got, err := api.CancelDeliveries(ctx, group, func(soFar client.CanceledDeliveries) {
+				sum = addCanceled(earlier, soFar)
+				run.Advance()
+			})
+			sum = addCanceled(earlier, got)
+			return err
+		}
+		if in.IDs == nil {
+			return send(nil)
+		}
+		return run.InGroups(in.IDs, kit.IDsPerRequest, send)
 	})
-	progress.End()
-	if err != nil && got.Canceled > 0 && !in.DryRun {
-		c.Say("At least %s canceled. Repeat the command for the others.", kit.Plural(got.Canceled, "delivery was", "deliveries were"))
-	}
-	return got, err
+	return sum, err
+}
+
+func addCanceled(a, b client.CanceledDeliveries) client.CanceledDeliveries {
+	return client.CanceledDeliveries{Canceled: a.Canceled + b.Canceled, InFlight: a.InFlight + b.InFlight,
+		AlreadySent: a.AlreadySent + b.AlreadySent, MoreSent: a.MoreSent || b.MoreSent}
 }
 
 func showCanceled(c *kit.CLI, got client.CanceledDeliveries, dryRun bool) error {

@@ -45,19 +45,28 @@ removes its identities, owners and subjects. Existing backups still contain the 
 // erase goes on until all is done. Interrupted, it can be repeated.
 func erase(ctx context.Context, c *kit.CLI, api *client.Client, e client.Erasure) error {
 	var sum client.Erased
-	for {
-		got, err := api.Erase(ctx, e)
-		if err != nil {
-			return err
-		}
-		sum.Events, sum.Deliveries = sum.Events+got.Events, sum.Deliveries+got.Deliveries
-		if e.Next = got.Next; e.Next == "" {
-			break
-		}
+	status := func() string {
+		return kit.Plural(sum.Events, "event", "events") + " erased, " + kit.Plural(sum.Deliveries, "delivery", "deliveries") + " canceled"
 	}
-	if c.JSON {
-		return c.Out.Value(sum)
-	}
-	c.Out.Line("%s erased, %s canceled", kit.Plural(sum.Events, "event", "events"), kit.Plural(sum.Deliveries, "delivery", "deliveries"))
-	return nil
+	return c.RunBulk(kit.Bulk{Status: status, Result: func() error { return c.Print(sum, status()) }}, func(run *kit.BulkRun) error {
+		send := func(ids []string) error {
+			step := e
+			step.IDs = ids
+			for {
+				got, err := api.Erase(ctx, step)
+				if err != nil {
+					return err
+				}
+				sum.Events, sum.Deliveries = sum.Events+got.Events, sum.Deliveries+got.Deliveries
+				run.Advance()
+				if step.Next = got.Next; step.Next == "" {
+					return nil
+				}
+			}
+		}
+		if e.IDs == nil {
+			return send(nil)
+		}
+		return run.InGroups(e.IDs, kit.IDsPerRequest, send)
+	})
 }

@@ -3,6 +3,7 @@ package events
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"io"
 	"os"
 
@@ -57,8 +58,7 @@ func publishLines(ctx context.Context, c *kit.CLI, api *client.Client, file stri
 	}
 	switch {
 	case err != nil:
-		c.Say("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last)
-		return err
+		return c.Unfinished(err, fmt.Sprintf("Stopped after %s %d. Publish the rest again; events that have an ID are deduplicated.", sum.unit, sum.last))
 	case sum.refused > 0:
 		return kit.Fail(kit.ExitFailed, "fix the causes above and publish the rejected "+sum.unit+"s again", "%s rejected", kit.Plural(sum.refused, sum.unit+" was", sum.unit+"s were"))
 	}

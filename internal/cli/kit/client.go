@@ -166,6 +166,15 @@ func (c *CLI) Did(id, what string) error {
 	return nil
 }
 
+// Print prints a result: the value with --json, and otherwise the line.
+func (c *CLI) Print(value any, line string) error {
+	if c.JSON {
+		return c.Out.Value(value)
+	}
+	c.Out.Line("%s", line)
+	return nil
+}
+
 // Input reads the JSON value of a flag: the text itself, @FILE, or - for standard input. It
 // validates the JSON, because the server could only report that the whole request is invalid.
 func (c *CLI) Input(flag, s string) ([]byte, error) {

@@ -185,6 +185,9 @@ func (r *importReport) noteSharing(group, line int, owner string) {
 func (r *importReport) finish(err error) error {
 	r.progress.End()
 	if err != nil && r.done == 0 {
+		if !r.dryRun && !kit.HadNoEffect(err) {
+			return r.c.Unfinished(err, kit.RepeatHint)
+		}
 		return err
 	}
 	r.printAbsent()
@@ -200,8 +203,7 @@ func (r *importReport) finish(err error) error {
 	}
 	switch {
 	case err != nil:
-		r.c.Say("Stopped after %d of %d rows. Run the same command again to finish.", r.done, r.total)
-		return err
+		return r.c.Unfinished(err, fmt.Sprintf("Stopped after %d of %d rows. Run the same command again to finish.", r.done, r.total))
 	case r.refused > 0:
 		return kit.Fail(kit.ExitFailed, "fix the causes above, and run the same command again", "%s refused", kit.Plural(r.refused, "row was", "rows were"))
 	}

@@ -2,6 +2,7 @@ package sources
 
 import (
 	"context"
+	"fmt"
 
 	"github.com/spf13/cobra"
 
@@ -23,15 +24,15 @@ refused rows of an outbox table, delete them from that table.`,
 			if in.All == (len(in.IDs) > 0) {
 				return kit.Usage("give either --refusal or --all")
 			}
-			result, err := api.DiscardRefusals(ctx, args[0], in)
-			if err != nil {
-				return err
-			}
-			if c.JSON {
-				return c.Out.Value(result)
-			}
-			c.Out.Line("%d discarded", result.Discarded)
-			return nil
+			var sum client.DiscardRefusalsResult
+			status := func() string { return fmt.Sprintf("%d discarded", sum.Discarded) }
+			return c.RunBulk(kit.Bulk{Status: status, Result: func() error { return c.Print(sum, status()) }}, func(run *kit.BulkRun) error {
+				return sendRefusals(ctx, api, run, args[0], in.IDs, func(ids []string) error {
+					got, err := api.DiscardRefusals(ctx, args[0], client.DiscardRefusalsInput{IDs: ids, All: in.All})
+					sum.Discarded += got.Discarded
+					return err
+				})
+			})
 		}),
 	}
 	cc.Flags().StringArrayVar(&in.IDs, "refusal", nil, "ID of a refused message; may be repeated")

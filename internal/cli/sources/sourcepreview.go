@@ -163,11 +163,8 @@ surehook sources list, and surehook sources refusals NAME for the reasons.`,
 		Example: "  surehook sources reprocess orders\n  surehook sources reprocess orders --refusal ID",
 		Args:    kit.Exactly("NAME"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
-			result, err := api.ReprocessRefusals(ctx, args[0], ids...)
+			result, err := reprocess(ctx, c, api, args[0], ids)
 			if err != nil {
-				return err
-			}
-			if err := showReprocessed(c, result); err != nil {
 				return err
 			}
 			if result.Retried > 0 {
@@ -181,6 +178,26 @@ surehook sources list, and surehook sources refusals NAME for the reasons.`,
 	}
 	cc.Flags().StringArrayVar(&ids, "refusal", nil, "ID of a refused message; may be repeated (default: all)")
 	return cc
+}
+
+func reprocess(ctx context.Context, c *kit.CLI, api *client.Client, source string, ids []string) (client.ReprocessResult, error) {
+	sum := client.ReprocessResult{Remaining: []client.RemainingRefusal{}}
+	bulk := kit.Bulk{Result: func() error { return showReprocessed(c, sum) }, Status: func() string {
+		return kit.Plural(sum.Accepted+sum.Duplicate+sum.Skipped+sum.Retried+int64(len(sum.Remaining)), "message", "messages") + " reprocessed"
+	}}
+	err := c.RunBulk(bulk, func(run *kit.BulkRun) error {
+		return sendRefusals(ctx, api, run, source, ids, func(ids []string) error {
+			got, err := api.ReprocessRefusals(ctx, source, ids...)
+			sum.Accepted += got.Accepted
+			sum.Duplicate += got.Duplicate
+			sum.Skipped += got.Skipped
+			sum.Erased += got.Erased
+			sum.Retried += got.Retried
+			sum.Remaining = append(sum.Remaining, got.Remaining...)
+			return err
+		})
+	})
+	return sum, err
 }
 
 func showReprocessed(c *kit.CLI, r client.ReprocessResult) error {

@@ -2,6 +2,7 @@ package sources_test
 
 import (
 	"errors"
+	"fmt"
 	"net/http/httptest"
 	"os"
 	"path/filepath"
@@ -43,6 +44,28 @@ func TestSourcesCommands(t *testing.T) {
 	testPreviewAndReprocess(t, env)
 	if code, _, errs := clitest.Run(t, env, "", "sources", "refusals", "absent"); code != kit.ExitNotFound {
 		t.Errorf("an unknown source: exit %d, %s", code, errs)
+	}
+}
+
+func TestRefusalsAreDiscardedByAnyNumberOfIDs(t *testing.T) {
+	e := enginetest.Start(t, engine.Options{})
+	if _, _, err := api.EnsureAdminKey(t.Context(), e, clitest.AdminKey); err != nil {
+		t.Fatal(err)
+	}
+	tracker := enginetest.Sources(t, e, "first", "second")
+	server := httptest.NewServer(api.New(api.Options{Engine: e, Sources: tracker}))
+	defer server.Close()
+	ids, err := tracker.RefusalIDs(t.Context(), "orders")
+	if err != nil {
+		t.Fatal(err)
+	}
+	args := []string{"sources", "discard", "orders", "--refusal", ids[0]}
+	for i := range 1000 {
+		args = append(args, fmt.Sprint("--refusal=absent", i))
+	}
+	code, out, errs := clitest.Run(t, []string{"SUREHOOK_URL=" + server.URL, "SUREHOOK_KEY=" + clitest.AdminKey}, "", args...)
+	if code != kit.ExitNotFound || out != "1 discarded\n" || !strings.Contains(errs, "absent999: is not a refused message") {
+		t.Errorf("exit %d with %q and %.200q, want one discarded, and the others named", code, out, errs)
 	}
 }
 

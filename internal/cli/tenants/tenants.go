@@ -91,15 +91,18 @@ with their pending deliveries. Its record, events and usage are kept. If the com
 		if !yes {
 			return kit.Usage("offboarding cannot be undone; add --yes to confirm")
 		}
-		ended, err := api.OffboardTenant(ctx, args[0])
-		if err != nil {
+		var ended client.OffboardedTenant
+		result := func() error {
+			if c.JSON {
+				return c.Out.Value(ended)
+			}
+			return c.Out.Fields("tenant", ended.TenantID, "status", "suspended", "keys revoked", strconv.Itoa(ended.KeysRevoked),
+				"sessions ended", strconv.Itoa(ended.SessionsEnded), "endpoints deleted", strconv.Itoa(ended.EndpointsDeleted))
+		}
+		return c.RunBulk(kit.Bulk{Result: result}, func(*kit.BulkRun) (err error) {
+			ended, err = api.OffboardTenant(ctx, args[0])
 			return err
-		}
-		if c.JSON {
-			return c.Out.Value(ended)
-		}
-		return c.Out.Fields("tenant", ended.TenantID, "status", "suspended", "keys revoked", strconv.Itoa(ended.KeysRevoked),
-			"sessions ended", strconv.Itoa(ended.SessionsEnded), "endpoints deleted", strconv.Itoa(ended.EndpointsDeleted))
+		})
 	})
 	return offboard
 }
