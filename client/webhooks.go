@@ -212,13 +212,15 @@ type WebhookFilter struct {
 	Enabled             string // "", "true" or "false"
 	State               string // "", "healthy", "degraded", "failing", "paused" or "disabled"
 	Search              string // part of the id, of the description, or of the URL before its query
+	EventType           string // those that subscribe to it
 	SessionID           string // those that feed its inbox
 	Page
 }
 
 // Webhooks lists endpoints.
 func (c *Client) Webhooks(ctx context.Context, f WebhookFilter) iter.Seq2[Webhook, error] {
-	q := values("tenant_id", f.TenantID, "partner_id", f.PartnerID, "enabled", f.Enabled, "state", f.State, "search", f.Search, "session_id", f.SessionID)
+	q := values("tenant_id", f.TenantID, "partner_id", f.PartnerID, "enabled", f.Enabled, "state", f.State, "search", f.Search,
+		"event_type", f.EventType, "session_id", f.SessionID)
 	if f.Platform {
 		q.Set("scope", "platform")
 	}

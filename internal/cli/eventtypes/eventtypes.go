@@ -46,12 +46,12 @@ func Cmd(c *kit.CLI) *cobra.Command {
 			}
 			return kit.List(c, kit.Each(found), kit.Listing[client.EventType]{None: "no event types in the catalog; add one with surehook event-types put (optional for publishing)",
 				Fit:  kit.Fit{Shorten: []string{"DESCRIPTION"}},
-				Head: []string{"NAME", "VALIDATED", "DESCRIPTION"}, Row: func(t client.EventType) []kit.Cell {
+				Head: []string{"NAME", "VALIDATED", "STATUS", "DESCRIPTION"}, Row: func(t client.EventType) []kit.Cell {
 					validated := "–"
 					if t.Validate {
 						validated = "yes"
 					}
-					return []kit.Cell{kit.Text(t.Name), kit.Text(validated), kit.Optional(kit.Printable(t.Description))}
+					return []kit.Cell{kit.Text(t.Name), kit.Text(validated), kit.Optional(typeStatus(&t)), kit.Optional(kit.Printable(t.Description))}
 				}})
 		}),
 	}
@@ -72,6 +72,7 @@ func typePutCmd(c *kit.CLI, show func(client.EventType) error) *cobra.Command {
 	var t client.EventType
 	var example, schema string
 	var headers []string
+	var deprecated, archived bool
 	put := &cobra.Command{
 		Use:   "put NAME",
 		Short: "Create or update an event type",
@@ -88,9 +89,17 @@ not match the schema are rejected.`,
 	f.StringVar(&schema, "schema", "", "JSON Schema for the data: JSON, @FILE in JSON or YAML, or - for standard input")
 	f.BoolVar(&t.Validate, "validate", false, "reject events that do not match the schema")
 	f.StringVar(&t.Requires, "requires", "", "permission required to subscribe to or replay this type")
+	f.BoolVar(&deprecated, "deprecated", false, "mark the type as deprecated; --deprecated=false removes the mark")
+	f.BoolVar(&archived, "archived", false, "hide the type from tenants, partners and the public catalog; --archived=false shows it")
 	put.RunE = c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 		var err error
 		t.Name = args[0]
+		if f.Changed("deprecated") {
+			t.Deprecated = &deprecated
+		}
+		if f.Changed("archived") {
+			t.Archived = &archived
+		}
 		for flag, empty := range map[string]bool{"description": t.Description == "", "example": example == "", "schema": schema == "", "validate": !t.Validate, "requires": t.Requires == ""} {
 			if empty && f.Changed(flag) {
 				t.Clear = append(t.Clear, flag)

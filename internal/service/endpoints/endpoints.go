@@ -63,7 +63,8 @@ func (s *Service) CreateWebhook(ctx context.Context, c *access.Principal, in Cre
 		if err != nil {
 			return nil, err
 		}
-		v[0].Warnings = slices.Concat(s.eventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), envelopeWarnings(in.Body.Envelope, ep))
+		v[0].Warnings = slices.Concat(s.eventTypes.SubscriptionWarnings(ctx, c, w.EventTypes), envelopeWarnings(in.Body.Envelope, ep),
+			signatureWarnings(in.Body.Signature))
 		return &WebhookCreated{WebhookView: v[0], Secret: secret}, nil
 	})
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/event/accept"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
 	"github.com/surehook/surehook/internal/service/operation"
@@ -20,6 +21,7 @@ type ListWebhooksRequest struct {
 	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
 	State     string `query:"state" enum:"healthy,degraded,failing,paused,disabled" doc:"Only endpoints in this state. An enabled endpoint is degraded if its latest attempt failed, and failing after four failures in a row."`
 	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid, description or URL, excluding the query string. Ignores ASCII case."`
+	EventType string `query:"event_type" maxLength:"200" doc:"Only endpoints whose event_types match this type, by its name or by a wildcard."`
 	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`
 }
 
@@ -42,7 +44,7 @@ func (s *Service) ListWebhooks(ctx context.Context, c *access.Principal, in List
 			return nil, err
 		}
 	}
-	rows, err := s.store.ListEndpoints(ctx, f, p)
+	rows, err := s.listSubscribers(ctx, f, in.EventType, p)
 	if err != nil {
 		return nil, err
 	}
@@ -52,6 +54,30 @@ func (s *Service) ListWebhooks(ctx context.Context, c *access.Principal, in List
 	}
 	return paging.NewList("webhooks", p, rows, func(e *surehook.Endpoint) int64 { return e.Key },
 		func(e *surehook.Endpoint) (WebhookView, bool) { return views[e.Key], c.SeesEndpoint(e) }), nil
+}
+
+// listSubscribers returns a page of the endpoints that match f and subscribe to a type, unless that is "".
+func (s *Service) listSubscribers(ctx context.Context, f surehook.EndpointFilter, eventType string, p surehook.Page) ([]*surehook.Endpoint, error) {
+	if eventType == "" {
+		return s.store.ListEndpoints(ctx, f, p)
+	}
+	const step = 500
+	var found []*surehook.Endpoint
+	for scan := (surehook.Page{Cursor: p.Cursor, Limit: step}); ; {
+		rows, err := s.store.ListEndpoints(ctx, f, scan)
+		if err != nil {
+			return nil, err
+		}
+		for _, e := range rows {
+			scan.Cursor = e.Key
+			if accept.MatchesType(e.EventTypes, eventType) {
+				found = append(found, e)
+			}
+		}
+		if len(rows) < step || len(found) >= p.Limit {
+			return found[:min(len(found), p.Limit)], nil
+		}
+	}
 }
 
 // fullViews shows the endpoints of a list, by key, with how full their inboxes are

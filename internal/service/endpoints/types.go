@@ -63,7 +63,7 @@ type WebhookInput struct {
 	Platform    bool                        `json:"platform,omitempty" doc:"Whether the endpoint receives every tenant's events, and those without a tenant. It needs a platform key."`
 	Profile     string                      `json:"profile,omitempty" doc:"The retry policy and wire format: standard, pylota, sentinel, purple-wolf, svix or, for a platform key, a custom profile. The default is the server's, which is standard unless it is configured."`
 	Envelope    string                      `json:"envelope,omitempty" enum:"standard,payload,thin,cloudevents,pylota,purple-wolf.audit/v1,purple-wolf.audit/v2" doc:"The format of the request body."`
-	Signature   string                      `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519)."`
+	Signature   string                      `json:"signature,omitempty" enum:"v1,v1a" doc:"The signature scheme: v1 (HMAC-SHA256) or v1a (Ed25519). The standardwebhooks and svix packages for Python and JavaScript cannot verify v1a."`
 	Headers     map[string]string           `json:"headers,omitempty" doc:"Up to 20 headers with values of up to 8 KiB, stored encrypted. They may replace Accept, Content-Type and User-Agent, but not signature, delivery or connection headers."`
 	Limits      *Limits                     `json:"limits,omitempty" doc:"Overrides for the profile's retry schedule, timeout, rate and concurrency."`
 	Ordering    string                      `json:"ordering,omitempty" enum:"none,sequence" doc:"With sequence, each owner's events are sent in order, and an event blocks later ones until it succeeds or fails permanently. With none (default), order is not guaranteed."`
@@ -146,7 +146,7 @@ type WebhookView struct {
 	Paused              bool                `json:"paused" doc:"Whether the endpoint is paused. Its deliveries stay pending."`
 	DisabledReason      apitypes.NullString `json:"disabled_reason" doc:"Why the endpoint was disabled, or null."`
 	ConsecutiveFailures int                 `json:"consecutive_failures" doc:"The number of failures since the last success."`
-	ExpressionFailures  int                 `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They make the endpoint failing, but never disable it."`
+	ExpressionFailures  int                 `json:"expression_failures,omitempty" doc:"The number of deliveries that the filter or the transform has failed since the last success. They count toward the states degraded and failing, but never disable it."`
 	ExpiredDeliveries   int64               `json:"expired_deliveries,omitempty" doc:"The number of deliveries that were still pending when their event passed its retention period or replay window."`
 	LastExpiredAt       apitypes.Timestamp  `json:"last_expired_at,omitzero" required:"false" doc:"When a delivery last expired. It is absent if none has."`
 	FirstFailureAt      apitypes.Timestamp  `json:"first_failure_at" doc:"When the current run of failures began. With the pylota profile, a passing test clears it."`
@@ -157,12 +157,12 @@ type WebhookView struct {
 	UpdatedAt           apitypes.Timestamp  `json:"updated_at" doc:"When the object was last changed."`
 	SessionID           apitypes.NullString `json:"session_id" doc:"For a pull endpoint, the session that receives its events. Null if it has its own inbox."`
 	Urgency             string              `json:"urgency,omitempty" doc:"For a pull endpoint, a hint that is returned with each event."`
-	LastError           apitypes.NullString `json:"last_error,omitempty" doc:"The error code of a failing endpoint's latest attempt. Present only in lists."`
+	LastError           apitypes.NullString `json:"last_error,omitempty" doc:"The error code of a degraded or failing endpoint's latest attempt. Present only in lists."`
 	LastStatus          int                 `json:"last_http_status,omitempty" doc:"The response status that goes with last_error. Absent if there was no response."`
 	Inbox               *pull.InboxView     `json:"inbox,omitempty" doc:"The size of a pull endpoint's own inbox. Present only in lists."`
 	Unsubscribed        *Unsubscribed       `json:"unsubscribed,omitempty" doc:"Present if this request changed the subscription or filter, and pending deliveries no longer match. To cancel them, send webhook_id and unsubscribed to POST /v1/deliveries/cancel."`
 	Skipped             *SkippedView        `json:"skipped,omitempty" doc:"Present if this request enabled the endpoint and its outage left events undelivered."`
-	Warnings            []string            `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
+	Warnings            []string            `json:"warnings,omitempty" doc:"Probable mistakes, such as an event type in this request that is deprecated or not in the catalog, or recent events without an owner at an ordered endpoint. Absent in lists."`
 
 	ProfileDefinition *surehook.ProfileDefinition `json:"profile_definition,omitempty" doc:"The content of a custom profile. Absent in lists, and if the profile is missing, which holds the endpoint's deliveries."`
 	MaxOverlapHours   float64                     `json:"max_overlap_hours" required:"false" doc:"The longest overlap that a rotation of the signing secret can have. It is 0 if the profile signs with one secret."`

@@ -15,8 +15,8 @@ import (
 
 // EventTypeInput holds the fields of an event type to set. An omitted field keeps its value.
 type EventTypeInput struct {
-	Description     *string         `json:"description,omitempty" maxLength:"4000" doc:"A description for people to read, in Markdown. Kept if omitted."`
-	FullDescription string          `json:"full_description,omitempty" maxLength:"65536" doc:"A description of more than 4,000 characters. It replaces description."`
+	Description     *string         `json:"description,omitempty" maxLength:"65536" doc:"A description for people to read, in Markdown. Kept if omitted."`
+	FullDescription string          `json:"full_description,omitempty" maxLength:"65536" doc:"The whole description, as a response has it if it is long. It replaces description."`
 	Example         json.RawMessage `json:"example,omitempty" doc:"Example event data, as any JSON value. Kept if omitted. Null removes it."`
 	Schema          json.RawMessage `json:"schema,omitempty" doc:"JSON Schema for the event data. Remote references are not supported. Kept if omitted. Null removes it."`
 	Validate        *bool           `json:"validate,omitempty" doc:"Whether to reject events whose data does not match the schema. Kept if omitted."`

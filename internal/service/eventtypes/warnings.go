@@ -22,7 +22,8 @@ import (
 const maxSuggestedPatterns = 5
 
 // SubscriptionWarnings reports the patterns that match no event type in the caller's view of the
-// catalog. A type that is hidden from the caller is treated exactly like one that does not exist.
+// catalog, or that name a retired type. A type that is hidden from the caller is treated exactly like
+// one that does not exist.
 func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal, patterns []string) []string {
 	patterns = slices.DeleteFunc(slices.Clone(patterns), catalog.NeedsNoEntry)
 	if len(patterns) == 0 || !c.Allowed(operation.ListEventTypes) {
@@ -36,15 +37,32 @@ func (s *Service) SubscriptionWarnings(ctx context.Context, c *access.Principal,
 	if len(listed) == 0 {
 		return nil
 	}
+	warnings := retiredWarnings(patterns, listed)
 	unknown := slices.DeleteFunc(patterns, catalog.PatternMatcher(listed))
 	if len(unknown) == 0 {
-		return nil
+		return warnings
 	}
 	warning := "The catalog has no event type that matches " + strings.Join(unknown, ", ") + ". Check the spelling."
 	if nearest := nearestPatterns(c, unknown, listed); len(nearest) > 0 {
 		warning += apitypes.DidYouMean(nearest...)
 	}
-	return []string{warning}
+	return append(warnings, warning)
+}
+
+// retiredWarnings reports the deprecated and archived types that a subscription names. A wildcard
+// gets no warning, because it also matches the types that replace them.
+func retiredWarnings(patterns []string, types []*surehook.EventType) []string {
+	var warnings []string
+	for _, t := range types {
+		switch attributes := catalog.AttributesOf(t); {
+		case !slices.Contains(patterns, t.Name):
+		case attributes.Archived:
+			warnings = append(warnings, "The event type "+t.Name+" is archived.")
+		case attributes.Deprecated:
+			warnings = append(warnings, "The event type "+t.Name+" is deprecated.")
+		}
+	}
+	return warnings
 }
 
 // nearestPatterns suggests names and prefixes of the types that the caller can subscribe to.

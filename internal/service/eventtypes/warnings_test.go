@@ -21,6 +21,7 @@ func newCatalog(t *testing.T) (*servicetest.Node, *access.Principal) {
 		"order.paid":   {},
 		"mail.arrived": {Requires: new("mail:read")},
 		"beta.started": {EventTypeLabels: eventtypes.EventTypeLabels{FeatureFlags: []string{"beta"}}},
+		"old.begun":    {EventTypeLabels: eventtypes.EventTypeLabels{Deprecated: new(true)}},
 		"old.stopped":  {EventTypeLabels: eventtypes.EventTypeLabels{Archived: new(true)}},
 	} {
 		must(s.EventTypes.PutEventType(t.Context(), admin, eventtypes.PutEventTypeRequest{ByName: apitypes.ByName{Name: name}, Body: in}))
@@ -48,6 +49,9 @@ func TestSubscriptionWarningsRevealNoHiddenType(t *testing.T) {
 		{tenant, "beta.startd", noSuggestion},
 		{tenant, "old.stopped", noSuggestion},
 		{tenant, "mail.arived", noSuggestion},
+		{tenant, "old.begun", "old.begun is deprecated."},
+		{tenant, "old.*", silent},
+		{admin, "old.stopped", "old.stopped is archived."},
 		{admin, "beta.started", silent},
 		{admin, "beta.startd", "Did you mean beta.started?"},
 		{admin, "mail.arived", "Did you mean mail.arrived?"},

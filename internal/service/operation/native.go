@@ -18,7 +18,7 @@ var (
 // Operations on endpoints.
 var (
 	CreateWebhook        = declare(Spec{ID: "createWebhook", Access: manageEndpoint, Cost: Change, Outbound: endpointLookup})
-	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup})
+	ListWebhooks         = declare(Spec{ID: "listWebhooks", Access: read, Cost: Lookup, CostWith: searchesBy("event_type")})
 	GetWebhook           = declare(Spec{ID: "getWebhook", Access: read, Cost: Lookup})
 	ApplyWebhooks        = declare(Spec{ID: "applyWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: append([]string{"endpoints", "profiles"}, profileInputs...)})
 	ImportWebhooks       = declare(Spec{ID: "importWebhooks", Access: managePlatform, Cost: Change, MayBeEmpty: []string{"event_types", "empty"}})
