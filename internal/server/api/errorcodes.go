@@ -32,7 +32,7 @@ var deliveryCodes = []reference.Code{
 		"Change the endpoint's URL to the final address."),
 	deliveryCode(surehook.Status4xx, "The receiver responded with a 4xx status other than 410 or 429.",
 		"Read the attempt's response. Check the path, the signing secret and any custom headers."),
-	deliveryCode(surehook.Status410, "The receiver responded with 410 Gone. The delivery is not retried, and the standard profile disables the endpoint.",
+	deliveryCode(surehook.Status410, "The receiver responded with 410 Gone. The standard profile fails the delivery and disables the endpoint. The svix profile retries the delivery.",
 		"If this was a mistake, fix the receiver, enable the endpoint and replay."),
 	deliveryCode(surehook.Status429, "The receiver responded with 429 Too Many Requests.",
 		"Lower `limits.rate_per_second` or `limits.concurrency`."),
