@@ -11,10 +11,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"testing/synctest"
 	"time"
 
 	"github.com/surehook/surehook/client"
+	"github.com/surehook/surehook/internal/testkit"
 )
 
 // discarder is a bulk command with its server, which refuses a request that names a missing item.
@@ -137,7 +137,7 @@ func TestListedItemsThatAreGoneAreNoError(t *testing.T) {
 }
 
 func TestOnlyASlowBulkCommandShowsProgress(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
+	testkit.Bubble(t, func(t *testing.T) {
 		quick, ids := newDiscarder(250)
 		if quick.discard(ids); quick.stderr.Len() > 0 {
 			t.Errorf("a quick command printed %q, want nothing", &quick.stderr)
