@@ -148,7 +148,7 @@ func State(s string) Cell {
 		return Cell{Text: s, Colour: Green}
 	case "dead", "failed", "failing", "revoked", "error":
 		return Cell{Text: s, Colour: Red}
-	case "pending", "running", "cancelled", "paused", "orphaned":
+	case "pending", "degraded", "running", "cancelled", "paused", "orphaned":
 		return Cell{Text: s, Colour: Yellow}
 	}
 	if strings.HasPrefix(s, "disabled") {
@@ -163,6 +163,15 @@ func (c *CLI) Did(id, what string) error {
 		return c.Out.Value(map[string]string{"id": id, "result": what})
 	}
 	c.Out.Line("%s %s", id, what)
+	return nil
+}
+
+// Print prints a result: the value with --json, and otherwise the line.
+func (c *CLI) Print(value any, line string) error {
+	if c.JSON {
+		return c.Out.Value(value)
+	}
+	c.Out.Line("%s", line)
 	return nil
 }
 

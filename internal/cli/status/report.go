@@ -34,6 +34,9 @@ func report(out *kit.Output, s client.Status) error {
 	if err := out.Fields(facts...); err != nil {
 		return err
 	}
+	if s.Deliveries == nil && s.Healthy {
+		out.Line("The server is too busy to count the deliveries.")
+	}
 	if s.Deliveries == nil || len(s.Deliveries.NeedsAttention) == 0 {
 		return nil
 	}
@@ -42,7 +45,7 @@ func report(out *kit.Output, s client.Status) error {
 		return err
 	}
 	if s.Deliveries.MoreNeedAttention {
-		out.Line("There are more. List them with: surehook endpoints list --state failing (or disabled, or paused)")
+		out.Line("There are more. List them with: surehook endpoints list --state failing (or degraded, disabled or paused)")
 	}
 	return nil
 }
@@ -79,6 +82,7 @@ func endpoints(d *client.DeliverySummary) string {
 		}
 	}
 	add(d.Webhooks.Healthy, "healthy")
+	add(d.Webhooks.Degraded, "degraded")
 	add(d.Webhooks.Failing, "failing")
 	add(d.Webhooks.Paused, "paused")
 	add(d.Webhooks.Disabled, "disabled")

@@ -3,6 +3,7 @@ package status
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -30,7 +31,7 @@ type Status struct {
 
 	Pause *PauseView `json:"pause,omitempty" doc:"The pause of the whole installation. Absent unless it is paused."`
 
-	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them."`
+	Deliveries *DeliverySummary `json:"deliveries,omitempty" doc:"The endpoints and deliveries that the API key sees. Absent if a problem keeps the store from counting them, or the server is too busy."`
 
 	Sources       []SourceStatus `json:"sources" doc:"The event sources. Empty for a tenant's or partner's key."`
 	Nodes         []NodeView     `json:"nodes" doc:"The nodes, oldest first. In a cluster, a name ends with the node's address, and a node counts as lost once it has stopped responding. Empty for a tenant's or partner's key."`
@@ -51,13 +52,14 @@ type DeliverySummary struct {
 type EndpointStates struct {
 	Healthy  int64 `json:"healthy" doc:"Enabled endpoints whose latest attempt succeeded, and pull endpoints."`
 	Unproven int64 `json:"unproven" doc:"Enabled endpoints that have had no delivery yet."`
-	Failing  int64 `json:"failing" doc:"Enabled endpoints whose latest attempt failed."`
+	Degraded int64 `json:"degraded" doc:"Enabled endpoints whose latest attempt failed, but that are not failing yet."`
+	Failing  int64 `json:"failing" doc:"Enabled endpoints with four or more failures in a row."`
 	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
 	Disabled int64 `json:"disabled" doc:"Disabled endpoints."`
 }
 
 func endpointStates(st storage.EndpointCounts) EndpointStates {
-	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
 }
 
 // GetStatusRequest is the input of GetStatus.
@@ -83,10 +85,13 @@ func (s *Service) GetStatus(ctx context.Context, c *access.Principal, in GetStat
 	if err == nil && !in.VerdictOnly {
 		out.Deliveries, err = s.deliveries(ctx, c, in)
 	}
+	_, busy := errors.AsType[*access.RateLimitError](err)
 	switch {
 	case err == nil:
 		return out, nil
 	case out != nil && !out.Healthy: // the problems explain why the figures are missing
+		return out, nil
+	case out != nil && busy: // the figures got no turn
 		return out, nil
 	case surehook.CodeOf(err) == surehook.Unavailable:
 		return Outage(err), nil
@@ -147,7 +152,7 @@ func ofStore(p StatusProblem) bool { return p.Code == ProblemStoreFailing || p.C
 
 // affectsAll reports whether a problem can affect every tenant.
 func affectsAll(p StatusProblem) bool {
-	return ofStore(p) || slices.Contains([]string{ProblemNoDeliveringNode, ProblemResolverUnreachable, ProblemProxyUnreachable}, p.Code)
+	return ofStore(p) && !p.partial || slices.Contains([]string{ProblemNoDeliveringNode, ProblemResolverUnreachable, ProblemProxyUnreachable}, p.Code)
 }
 
 // tenantVerdict lists no problems, because their causes name nodes and other tenants' endpoints.
@@ -156,7 +161,7 @@ func (s *Service) tenantVerdict(ctx context.Context) (*Status, error) {
 	if err != nil {
 		return nil, err
 	}
-	problems := addOtherNodes(s.NodeProblems(), registry)
+	problems := append(s.NodeProblems(), otherNodesProblems(registry)...)
 	out := newStatus(nil)
 	if slices.ContainsFunc(problems, affectsAll) || s.diskFullElsewhere(ctx) {
 		out.Healthy = false

@@ -29,7 +29,7 @@ func list(v *session.Visit) error {
 	if err != nil {
 		return err
 	}
-	if shown.Get("state") == "failing" {
+	if state := shown.Get("state"); state == "failing" || state == "degraded" {
 		slices.SortStableFunc(l.Items, func(a, b display.EndpointRow) int { return cmp.Compare(b.Pending.Min(), a.Pending.Min()) })
 	}
 	p := listPage{List: l, Query: shown, More: tables.More(shown, l.Next)}

@@ -31,7 +31,7 @@ func (p *Page) awaitsRetry(found history.Undelivered) bool {
 	if !found.Pending.Any() {
 		return false
 	}
-	return p.Endpoint.State() == "failing" || !p.Next().IsZero()
+	return p.Endpoint.HasErrors() || !p.Next().IsZero()
 }
 
 // CanSendAll reports that some undelivered events can be sent, and that the user may send them.
