@@ -396,3 +396,27 @@ func TestALateFilterUsesQuotaOnlyForItsMatches(t *testing.T) {
 		}
 	})
 }
+
+func TestDaysThatAnEarlierReleaseCountedHaveNoReport(t *testing.T) {
+	enginetest.EachStore(t, func(t *testing.T, dsn string) {
+		b := startOn(t, dsn)
+		day := storage.DayOf(b.now()) - 1
+		b.restartAfter(fmt.Sprintf(`INSERT INTO surehook.usage_days (day, tenant, partner, events, bytes, deliveries, attempts) VALUES (%d, 'acme', '', 1, 1, 1, 0)`, day))
+		store := engineparts.Of(b.Engine).Store
+		succeeded := storage.Report{Succeeded: 1}
+		rows := []storage.UsageRow{{Tenant: "acme", Day: day, Report: succeeded}, {Tenant: "acme", Day: day + 1, Report: succeeded}}
+		if _, err := store.AddUsage(t.Context(), &storage.UsageBatch{Writer: "w", Sequence: 1, Rows: rows}); err != nil {
+			t.Fatal(err)
+		}
+		for rankBy, want := range map[string][]bool{"": {true, false}, "events": {true}} {
+			rows, err := store.ListUsage(t.Context(), storage.UsageQuery{RankBy: rankBy, Limit: 9})
+			var got []bool
+			for _, r := range rows {
+				got = append(got, r.Unreported)
+			}
+			if err != nil || !slices.Equal(got, want) {
+				t.Errorf("ranked by %q, the rows are unreported: %v, %v; want %v", rankBy, got, err, want)
+			}
+		}
+	})
+}

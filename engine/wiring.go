@@ -121,6 +121,7 @@ func (e *Engine) wireResources() {
 	e.signals = &inbox.Signals{}
 	e.meter = meter.New(meter.Options{Store: e.store, Writer: rand.Text(), Default: e.opt.DefaultQuota,
 		Partner: e.index.Partner, Noticed: e.jobs.wakeOutbox, Now: e.now, Logger: e.log})
+	e.store.WatchEnds(e.meter.CountEnds)
 }
 
 func (e *Engine) wireConfig() {
@@ -210,6 +211,7 @@ func (e *Engine) wireServerParts() {
 		Faults: e.disp.Faults, DamagedEndpoints: e.index.Damaged, Subscriptions: e.sentinels.subscriptions, EndpointLimit: e.editor.endpointLimit}
 	common.EventTypes = e.appender.Rules.Types
 	common.RefusedEnqueued = e.appender.Refused.Current
+	common.ReachedQuotas = e.meter.Reached
 	common.SetDefaultRetain = e.member.SetDefaultRetain
 	common.ShareProblems = e.member.ShareProblems
 	common.WatchPause = e.suspensions.WatchPause

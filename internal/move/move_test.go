@@ -194,7 +194,7 @@ const headerRows = `
 	UPDATE outbox SET headers = '{"X-A":"b"}';`
 
 const sourceRows = `
-	INSERT INTO usage_days VALUES (20000, 't1', 'p1', 1, 2, 3, 4);
+	INSERT INTO usage_days VALUES (20000, 't1', 'p1', 1, 2, 3, 4, 5, 6, 7, 8, 9, '{"12":5}', 1);
 	INSERT INTO quota_notices VALUES (20000, 't1', 'events_per_day', 10, 80);
 	INSERT INTO profiles VALUES ('acme', '{"envelope":"payload"}', 'f1', 0, 1, 2, 3);
 	INSERT INTO profile_formats VALUES ('f1', '{"envelope":"payload"}');

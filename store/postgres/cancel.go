@@ -94,11 +94,10 @@ func (t *adminTx) withoutCanceled(endpoint int64, events []int64, named bool) (k
 	if len(events) == 0 {
 		return nil, nil, nil
 	}
-	const ofDeliveries = ` FROM surehook.cancellations WHERE endpoint_key = $1 AND event_key = ANY($2)`
 	if named {
-		_, err := t.Exec(`DELETE`+ofDeliveries, endpoint, events)
-		return events, nil, err
+		return events, nil, admin.WithdrawCancellations(t, endpoint, events)
 	}
-	canceled, err = collect(t.ctx, t.tx, pgx.RowTo[int64], t.s.q(`SELECT event_key`+ofDeliveries), endpoint, events)
+	canceled, err = collect(t.ctx, t.tx, pgx.RowTo[int64],
+		t.s.q(`SELECT event_key FROM surehook.cancellations WHERE endpoint_key = $1 AND event_key = ANY($2)`), endpoint, events)
 	return slices.DeleteFunc(events, func(event int64) bool { return slices.Contains(canceled, event) }), canceled, err
 }

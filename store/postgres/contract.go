@@ -21,7 +21,7 @@ func (s *Store) newShared() admin.Shared {
 	shared.Deletion = admin.Deletion{DB: db, Write: s.writeDeletion}
 	shared.DueTimes = admin.DueTimes{DB: db, RecordedAt: fmt.Sprintf(`(x.key >> %d) + %d`, keyBits, keyEpoch)}
 	shared.PayloadExpiry = admin.PayloadExpiry{DB: db, End: payloadEndSQL, Ends: payloadEndsSQL}
-	shared.Usage = admin.NewUsage(db, usageSQL)
+	shared.Usage = admin.NewUsage(db, usageSQL, &s.ends)
 	shared.CarryOver = admin.CarryOver{DB: db, Identity: `SELECT ` + storeID + `::text`, Store: s, Cancellations: shared.Cancellations,
 		Deletion: shared.Deletion, EnqueueAgain: s.enqueueAgain}
 	return shared

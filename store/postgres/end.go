@@ -75,6 +75,9 @@ func (s *Store) end(ctx context.Context, tx pgx.Tx, endpoint int64, rows []stora
 	if len(rows) == 0 {
 		return nil
 	}
+	if err := admin.NoteEnded(s.adminTx(ctx, tx), rows, code, letters); err != nil {
+		return err
+	}
 	events := make([]int64, len(rows))
 	for i := range rows {
 		events[i] = rows[i].EventKey

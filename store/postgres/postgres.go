@@ -106,6 +106,7 @@ type Store struct {
 	vault        credential.Vault
 	windows      admin.WindowSweeper
 	damage       admin.DamageLog
+	ends         admin.EndWatcher
 
 	base        *pgx.ConnConfig // see connConfig
 	hosts       hostList

@@ -50,6 +50,8 @@ type outcome struct {
 	*storage.Effect
 	hit bool
 	due int64
+
+	earlier storage.Ending // see queueEarlierEnds
 }
 
 // Record implements storage.Queue.
@@ -74,6 +76,9 @@ func (s *Store) record(ctx context.Context, req storage.RecordRequest) (storage.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), writeLimit)
 	defer cancel()
 	var out storage.Recorded
+	if err := s.ends.FillOrigins(ctx, adminDB{s}, req.Outcomes); err != nil {
+		return out, err
+	}
 	err := s.again(ctx, func() error {
 		return s.terse(ctx, func(tx *terseTx) (err error) {
 			out, err = s.recordIn(ctx, tx, req)
@@ -118,6 +123,7 @@ func (s *Store) recordIn(ctx context.Context, tx *terseTx, req storage.RecordReq
 			} else if len(r.attempts) > 0 {
 				b.Queue(s.q(insertAttempts+orKept), args...)
 			}
+			noteEnds(tx.Conn(), endChanges(list))
 			return out, tx.last(ctx, b)
 		}
 		if err := s.keep(ctx, tx, r, health, &out); err != nil {
@@ -186,6 +192,9 @@ func (r *round) quiet() bool {
 
 // plan says, of the moves' answers, what is to be kept.
 func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
+	if err := s.dropUnusedKeys(ctx, tx, r.list); err != nil {
+		return err
+	}
 	n, err := s.giveKeys(ctx, tx, r.list, r.now)
 	if err != nil {
 		return err
@@ -222,12 +231,13 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 // keep stores a round's attempts, and what else comes of them.
 func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health admin.Tallies, out *storage.Recorded) error {
 	replays := &pgx.Batch{}
-	s.queueFirstSuccesses(replays, r.list)
+	s.queueEarlierEnds(replays, r.list)
 	if replays.Len() > 0 {
 		if err := tx.SendBatch(ctx, replays).Close(); err != nil {
 			return err
 		}
 	}
+	noteEnds(tx.Conn(), endChanges(r.list))
 	kept, err := s.insertAttempts(ctx, tx, r.attempts)
 	if err != nil {
 		return err
@@ -250,28 +260,6 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health admin.Tall
 	return s.unpark(ctx, tx, append(r.freed, waited...), r.now, 1)
 }
 
-// queueFirstSuccesses takes the mark from deliveries that were replayed although they
-// had succeeded.
-func (s *Store) queueFirstSuccesses(b *pgx.Batch, list []*outcome) {
-	var n []int32
-	var events, endpoints []int64
-	for i, o := range list {
-		if d := &o.Delivery; row.EffectsOf(o.Outcome, o.hit).CheckEarlierSuccess {
-			n, events, endpoints = append(n, int32(i)), append(events, d.EventKey), append(endpoints, d.EndpointKey)
-		}
-	}
-	if n == nil {
-		return
-	}
-	b.Queue(s.q(`SELECT x.n FROM unnest($1::int[], $2::bigint[], $3::bigint[]) x(n, event_key, endpoint_key)
-		WHERE EXISTS (SELECT 1 FROM surehook.attempts a WHERE a.event_key = ANY(ARRAY[x.event_key]) AND a.endpoint_key = x.endpoint_key
-			AND a.key >= x.event_key - `+keyHour+` AND a.`+row.IsSucceeded+` AND a.`+row.NotTest+` ORDER BY a.event_key OFFSET 0)`), n, events, endpoints).Query(func(rows pgx.Rows) error {
-		var i int32
-		_, err := pgx.ForEachRow(rows, []any{&i}, func() error { list[i].Arrived = false; return nil })
-		return err
-	})
-}
-
 // tally counts the attempts that were stored for the first time.
 func tally(round []*outcome, kept map[int64]bool, health admin.Tallies, out *storage.Recorded) {
 	for _, o := range round {
@@ -279,6 +267,32 @@ func tally(round []*outcome, kept map[int64]bool, health admin.Tallies, out *sto
 			health.Count(o.Outcome, out)
 		}
 	}
+}
+
+// dropUnusedKeys takes the keys from attempts that an earlier try did not store. An attempt
+// needs a key from the time of the transaction that stores it; see AttemptHorizon.
+func (s *Store) dropUnusedKeys(ctx context.Context, tx pgx.Tx, round []*outcome) error {
+	var events, endpoints, keys []int64
+	for _, o := range round {
+		if a := o.Attempt; a != nil && a.Key != 0 {
+			events, endpoints, keys = append(events, a.EventKey), append(endpoints, a.EndpointKey), append(keys, a.Key)
+		}
+	}
+	if keys == nil {
+		return nil
+	}
+	stored, err := collect(ctx, tx, pgx.RowTo[int64], s.q(`SELECT x.key FROM unnest($1::bigint[], $2::bigint[], $3::bigint[]) x(event_key, endpoint_key, key)
+		WHERE EXISTS (SELECT FROM surehook.attempts a WHERE a.event_key = x.event_key AND a.endpoint_key = x.endpoint_key AND a.key = x.key OFFSET 0)`),
+		events, endpoints, keys)
+	if err != nil {
+		return err
+	}
+	for _, o := range round {
+		if a := o.Attempt; a != nil && !slices.Contains(stored, a.Key) {
+			a.Key = 0
+		}
+	}
+	return nil
 }
 
 // giveKeys fixes the attempts' keys before the first try, so that a repeat is

@@ -110,6 +110,7 @@ func newHotPath(t *testing.T, dsn string) *hotPath {
 		w.check(w.s.CreateEndpoint(t.Context(), e, 0, nil))
 	}
 	w.inbox = inboxed(t, w.s)
+	w.s.WatchEnds(func([]storage.EndChange) {}) // so that Record reads the events
 	w.check(w.s.change(t.Context(), func(ctx context.Context, tx pgx.Tx) error {
 		for _, table := range partitioned {
 			if err := (partition{table, w.oldDay}).make(ctx, tx, w.s.schema); err != nil {

@@ -84,7 +84,8 @@ type stepTx struct {
 
 	// Of the latest try.
 	epoch      int64
-	sent       []int // the indexes of the steps in the statement, in the order of their rows
+	sent       []int      // the indexes of the steps in the statement, in the order of their rows
+	list       []*outcome // their outcomes
 	committing bool
 }
 
@@ -93,7 +94,7 @@ func (t *stepTx) commit(ctx context.Context) error {
 	s := t.s
 	start := time.Now()
 	err := s.again(ctx, func() error {
-		t.sent = nil
+		t.sent, t.list = nil, nil
 		t.committing = false
 		err := s.terse(ctx, func(tx *terseTx) error { return t.run(ctx, tx) })
 		t.end(err)
@@ -112,8 +113,11 @@ func (t *stepTx) end(err error) {
 	if unknown {
 		t.s.doubt(t.epoch) // an error must mean that nothing is held
 	}
-	for _, i := range t.sent {
-		if err != nil || !t.results[i].Recorded {
+	recorded := t.list[:0]
+	for n, i := range t.sent {
+		if err == nil && t.results[i].Recorded {
+			recorded = append(recorded, t.list[n])
+		} else {
 			t.results[i] = storage.StepResult{}
 		}
 		mayBeStored := unknown || t.results[i].Recorded
@@ -121,6 +125,7 @@ func (t *stepTx) end(err error) {
 			a.Key = 0
 		}
 	}
+	t.s.ends.Committed(endChanges(recorded))
 }
 
 func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
@@ -130,6 +135,7 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	if len(list) == 0 {
 		return nil
 	}
+	t.list = list
 	now := millis(s.clock.now())
 	if _, err := s.giveKeys(ctx, tx, list, now); err != nil {
 		return err
@@ -147,7 +153,7 @@ func (t *stepTx) run(ctx context.Context, tx *terseTx) error {
 	keys, endpoints, _ := rowsOf(list)
 	s.queueExcludeClaims(b, endpoints)
 	b.Queue(s.q(lockRows), keys, endpoints) // stepSQL would not see the rows of a replay that it had waited for
-	s.queueFirstSuccesses(b, list)
+	s.queueEarlierEnds(b, list)
 	events := claimedEvents{}
 	b.Queue(s.q(stepSQL), args...).Query(func(rows pgx.Rows) error { return t.scan(rows, events) })
 	b.Queue(s.q(claimedEventsSQL)).Query(events.scanEvents)

@@ -25,9 +25,16 @@ func (s *Store) transactionWith(ctx context.Context, begin string, f func(tx pgx
 		return err
 	}
 	defer conn.Release()
-	if err := pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, f); err != nil {
+	return s.afterTransaction(conn, pgx.BeginTxFunc(ctx, conn, pgx.TxOptions{BeginQuery: begin}, f))
+}
+
+// afterTransaction must follow a transaction that ended with err. It returns the transaction's result.
+func (s *Store) afterTransaction(conn *pgxpool.Conn, err error) error {
+	changes := takeEnds(conn.Conn())
+	if err != nil {
 		return err
 	}
+	s.ends.Committed(changes)
 	return confirmed(conn)
 }
 
@@ -79,12 +86,9 @@ func (s *Store) terseOnce(ctx context.Context, f func(tx *terseTx) error) error 
 	defer conn.Release() // in the middle of a transaction: the pool closes it
 	if err := f(tx); err != nil {
 		_ = tx.Rollback(ctx) // the error is f's
-		return err
+		return s.afterTransaction(conn, err)
 	}
-	if err := tx.Commit(ctx); err != nil {
-		return err
-	}
-	return confirmed(conn)
+	return s.afterTransaction(conn, tx.Commit(ctx))
 }
 
 func (t *terseTx) begin(ctx context.Context) error {

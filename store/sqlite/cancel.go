@@ -86,12 +86,10 @@ func settleClaimedCancellations(c *conn, now time.Time) error {
 
 // staysCanceled reports whether a replay must leave a delivery out. A replay that names the delivery
 // deletes its cancellation instead.
-func staysCanceled(c *conn, event, endpoint int64, named bool) (bool, error) {
-	const ofDelivery = ` FROM cancellations WHERE event_key = ? AND endpoint_key = ?`
+func (t *adminTx) staysCanceled(event, endpoint int64, named bool) (bool, error) {
 	if named {
-		_, err := c.exec(`DELETE`+ofDelivery, event, endpoint)
-		return false, err
+		return false, admin.WithdrawCancellations(t, endpoint, []int64{event})
 	}
-	n, err := c.int64(`SELECT count(*)`+ofDelivery, event, endpoint)
+	n, err := t.c.int64(`SELECT count(*) FROM cancellations WHERE event_key = ? AND endpoint_key = ?`, event, endpoint)
 	return n > 0, err
 }

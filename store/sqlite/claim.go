@@ -189,6 +189,9 @@ func (s *Store) end(c *conn, rows []storage.Delivery, code surehook.Code, now ti
 	if err != nil {
 		return err
 	}
+	if err := admin.NoteEnded(s.adminTx(c), rows, code, letters); err != nil {
+		return err
+	}
 	var orders row.Sequences
 	for i := range rows {
 		d := &rows[i]

@@ -8,6 +8,7 @@ import (
 
 	"github.com/ncruces/go-sqlite3"
 
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/admin"
 	"github.com/surehook/surehook/store/internal/row"
 )
@@ -36,6 +37,8 @@ type conn struct {
 	requestKeys *keyBuffer // the writer loads it on first use
 
 	staged []pendingRow // see insertStaged
+
+	ends []storage.EndChange // of the open transaction
 
 	foreign bool // the statement at hand is the application's
 	altered bool // such a one has made or changed a table
@@ -158,7 +161,9 @@ func (c *conn) savepoint(f func() error) (refused, err error) {
 	if _, err := c.exec(`SAVEPOINT alone`); err != nil {
 		return nil, err
 	}
+	ends := len(c.ends)
 	if refused = f(); refused != nil {
+		c.ends = c.ends[:ends]
 		if storeIsGone(refused) {
 			return nil, refused
 		}

@@ -19,7 +19,7 @@ func (s *Store) newShared() admin.Shared {
 	shared.Deletion = admin.Deletion{DB: db, Write: s.writeDeletion}
 	shared.DueTimes = admin.DueTimes{DB: db, RecordedAt: `x.created_at + x.duration_us / 1000`}
 	shared.PayloadExpiry = admin.PayloadExpiry{DB: db, End: payloadEndSQL, Ends: payloadEndsSQL}
-	shared.Usage = admin.NewUsage(db, usageSQL)
+	shared.Usage = admin.NewUsage(db, usageSQL, &s.ends)
 	shared.CarryOver = admin.CarryOver{DB: db, Identity: storeIdentity, Store: s, Cancellations: shared.Cancellations, Deletion: shared.Deletion}
 	return shared
 }

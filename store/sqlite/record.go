@@ -25,18 +25,16 @@ var attemptInsert = newBulkInsert(`attempts (event_key, endpoint_key, number, ke
 const guard = ` WHERE event_key = ? AND endpoint_key = ? AND id = ? AND owner = ? AND attempt = ?`
 
 // Record implements storage.Queue.
-func (s *Store) Record(_ context.Context, req storage.RecordRequest) (storage.Recorded, error) {
-	repeat := false
-	// Keys are fixed before the first try, so that a repeat is seen as one.
-	for i := range req.Outcomes {
-		if a := req.Outcomes[i].Attempt; a != nil && a.Key == 0 {
-			a.Key = s.keys.take(1)
-		} else if a != nil {
-			repeat = true
-		}
+func (s *Store) Record(ctx context.Context, req storage.RecordRequest) (storage.Recorded, error) {
+	if err := s.ends.FillOrigins(context.WithoutCancel(ctx), adminDB{s}, req.Outcomes); err != nil {
+		return storage.Recorded{}, err
 	}
 	var out storage.Recorded
 	err := s.write(2*len(req.Outcomes), func(c *conn) error {
+		repeat, err := s.giveKeys(c, req.Outcomes)
+		if err != nil {
+			return err
+		}
 		r := s.newRecording(c, req.Outcomes)
 		if repeat {
 			for i := range req.Outcomes {
@@ -51,6 +49,30 @@ func (s *Store) Record(_ context.Context, req storage.RecordRequest) (storage.Re
 		return s.settleHealth(c, r.health, admin.NewJudge(req, r.now), &out)
 	})
 	return out, err
+}
+
+// giveKeys gives a new key to each attempt that is not stored yet, and reports whether any is stored.
+// Keys are taken inside the transaction, so that FollowAttempts sees them commit in order.
+func (s *Store) giveKeys(c *conn, outcomes []storage.Outcome) (repeat bool, err error) {
+	for i := range outcomes {
+		a := outcomes[i].Attempt
+		if a == nil {
+			continue
+		}
+		var stored int64
+		if a.Key != 0 {
+			stored, err = c.int64(`SELECT count(*) FROM attempts WHERE event_key = ? AND endpoint_key = ? AND number = ? AND key = ?`,
+				a.EventKey, a.EndpointKey, a.Number, a.Key)
+			if err != nil {
+				return false, err
+			}
+		}
+		if stored == 0 {
+			a.Key = s.keys.take(1)
+		}
+		repeat = repeat || stored > 0
+	}
+	return repeat, nil
 }
 
 // recording is one transaction's work on a batch of outcomes.
@@ -168,15 +190,20 @@ func (r *recording) apply(i int, found bool, due time.Time) (row.Effects, error)
 	o := &r.outcomes[i]
 	d, a := &o.Delivery, o.Attempt
 	effects := row.EffectsOf(o, found)
+	if effects.MayHaveEnded {
+		earlier, err := countedAs(r.c, d.EventKey, d.EndpointKey)
+		if err != nil {
+			return effects, err
+		}
+		effects = effects.After(earlier)
+	}
+	r.c.ends = effects.AppendChange(r.c.ends, o)
 	var err error
 	switch {
 	case effects.AddDeadLetter:
 		err = r.s.bury(r.c, d, a.Code, a.HTTPStatus, a.Number, r.now)
 	case effects.DeleteDeadLetter:
 		_, err = r.c.exec(`DELETE FROM dead_letters WHERE event_key = ? AND endpoint_key = ? AND pending_id = ?`, d.EventKey, d.EndpointKey, d.ID)
-	}
-	if err == nil && effects.CheckEarlierSuccess {
-		effects.Arrived, err = neverSucceeded(r.c, d)
 	}
 	if err == nil && effects.Missed {
 		err = r.s.settleCancellation(r.c, o)
@@ -201,12 +228,6 @@ func finish(c *conn, d *storage.Delivery) (int64, error) {
 	h.num(2, d.EndpointKey)
 	h.num(3, d.ID)
 	return h.run()
-}
-
-// neverSucceeded tells whether a delivery that was replayed has no success yet.
-func neverSucceeded(c *conn, d *storage.Delivery) (bool, error) {
-	n, err := c.int64(`SELECT EXISTS (SELECT 1 FROM attempts WHERE event_key = ? AND endpoint_key = ? AND `+row.IsSucceeded+` AND `+row.NotTest+`)`, d.EventKey, d.EndpointKey)
-	return n == 0, err
 }
 
 func (s *Store) bury(c *conn, d *storage.Delivery, code surehook.Code, status, attempts int, now time.Time) error {

@@ -44,7 +44,7 @@ func (s *Store) replay(endpoint int64, events []int64, named bool, a *surehook.A
 			case state == eventCanceled:
 				return storage.ErrCanceled
 			}
-			if canceled, err := staysCanceled(c, event, endpoint, named); err != nil {
+			if canceled, err := s.adminTx(c).staysCanceled(event, endpoint, named); err != nil {
 				return err
 			} else if canceled {
 				continue

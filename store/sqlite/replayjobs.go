@@ -11,7 +11,7 @@ func (t *adminTx) Requeue(endpoint int64, events []int64, manual bool) (n int64,
 		if state != eventThere {
 			continue
 		}
-		if canceled, err := staysCanceled(t.c, event, endpoint, manual); err != nil {
+		if canceled, err := t.staysCanceled(event, endpoint, manual); err != nil {
 			return 0, err
 		} else if canceled {
 			continue

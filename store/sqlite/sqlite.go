@@ -87,6 +87,7 @@ type Store struct {
 	vault   credential.Vault
 	windows admin.WindowSweeper
 	damage  admin.DamageLog
+	ends    admin.EndWatcher
 	jobs    *background.Runner
 	epoch   atomic.Int64
 

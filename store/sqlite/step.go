@@ -25,12 +25,12 @@ func (s *Store) Step(_ context.Context, steps []storage.Step) ([]storage.StepRes
 	outcomes := make([]storage.Outcome, len(steps))
 	for i, step := range steps {
 		outcomes[i] = *step.Outcome
-		if a := step.Outcome.Attempt; a != nil {
-			a.Key = s.keys.take(1)
-		}
 	}
 	results := make([]storage.StepResult, len(steps))
 	err := s.write(2*len(steps), func(c *conn) error {
+		if _, err := s.giveKeys(c, outcomes); err != nil {
+			return err
+		}
 		r := s.newRecording(c, outcomes)
 		orders, err := r.recordSteps()
 		if err != nil {

@@ -285,12 +285,14 @@ func (w *writer) transact(batch []*job) error {
 		return err
 	}
 	config := w.s.config.Load()
+	w.c.ends = w.c.ends[:0]
 	if err := w.c.guard(func(*conn) error { return w.work(batch) }); err != nil {
 		// What was changed isn't: appends are checked against the file's version.
 		w.s.config.Store(config)
 		return w.failed(err)
 	}
 	w.s.keys.settled()
+	w.s.ends.Committed(w.c.ends)
 	return w.s.checkFiles() // a commit to a lost file must not be acknowledged
 }
 

@@ -71,7 +71,7 @@ type Charge struct {
 	TestData bool
 }
 
-func (c Charge) free() bool { return !c.TestData && !metered(c.Event) }
+func (c Charge) free() bool { return !c.TestData && !storage.Metered(c.Event) }
 
 func (c Charge) counts() storage.UsageCounts {
 	if c.TestData {
@@ -85,15 +85,6 @@ func (c Charge) certain() limits {
 	counts := c.counts()
 	counts.Deliveries -= min(int64(len(c.Undecided)), counts.Deliveries)
 	return limited(counts)
-}
-
-// metered reports whether an event and its attempts count as usage. Tests, examples and
-// Surehook's own events do not.
-func metered(ev *surehook.Event) bool {
-	if ev.Message != nil && ev.Message.Example {
-		return false
-	}
-	return ev.About == "" && !surehook.IsOperational(ev.Type)
 }
 
 // Settle ends a reservation, and counts the events that were accepted on its day.
@@ -119,7 +110,7 @@ func (m *Meter) Settle(r Reservation, accepted []Charge) {
 // Verdict receives a filter's verdict on a queued delivery. It takes a rejected delivery
 // off the day on which its event was accepted. Report a rejection only once.
 func (m *Meter) Verdict(ev *surehook.Event, d storage.Delivery, rejected bool) {
-	if !metered(ev) || d.FirstAttempt > 1 { // a replay was not counted
+	if !storage.Metered(ev) || d.FirstAttempt > 1 { // a replay was not counted
 		return
 	}
 	key := storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(ev.CreatedAt)}
@@ -139,7 +130,7 @@ func (m *Meter) Verdict(ev *surehook.Event, d storage.Delivery, rejected bool) {
 // CountAttempt counts one delivery attempt of an event, unless it ended the delivery without a request.
 func (m *Meter) CountAttempt(ev *surehook.Event, a *surehook.Attempt) {
 	unsent := a.Code.Final() && a.HTTPStatus == 0
-	if unsent || !metered(ev) {
+	if unsent || !storage.Metered(ev) {
 		return
 	}
 	m.mu.Lock()
@@ -147,17 +138,34 @@ func (m *Meter) CountAttempt(ev *surehook.Event, a *surehook.Attempt) {
 	m.add(storage.TenantDay{Tenant: ev.Tenant, Day: storage.DayOf(a.CreatedAt)}, ev.Partner, storage.UsageCounts{Attempts: 1})
 }
 
+// CountEnds applies changes to the delivery report.
+func (m *Meter) CountEnds(changes []storage.EndChange) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for i := range changes {
+		c := &changes[i]
+		m.unsavedRow(c.TenantDay, c.Partner).Report.Count(c)
+	}
+}
+
 func (m *Meter) add(key storage.TenantDay, partner string, counts storage.UsageCounts) {
+	row := m.unsavedRow(key, partner)
+	row.UsageCounts = row.Plus(counts)
+}
+
+// unsavedRow finds or creates a row. The result is valid until the next call.
+func (m *Meter) unsavedRow(key storage.TenantDay, partner string) *storage.UsageRow {
 	rows := m.unsaved[key]
 	for i := range rows {
 		if rows[i].Partner == partner {
-			rows[i].UsageCounts = rows[i].Plus(counts)
-			return
+			return &rows[i]
 		}
 	}
 	key = owned(key)
-	m.unsaved[key] = append(rows, storage.UsageRow{TenantDay: key, Partner: partner, UsageCounts: counts})
+	rows = append(rows, storage.UsageRow{TenantDay: key, Partner: partner})
+	m.unsaved[key] = rows
 	m.scheduleSave()
+	return &rows[len(rows)-1]
 }
 
 // sum adds up the rows of a tenant's day.

@@ -48,6 +48,7 @@ func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 				ev := &surehook.Event{Tenant: fmt.Sprint(i), Data: []byte(`12`)}
 				m.Settle(m.Exempt(1), []meter.Charge{{Event: ev, Deliveries: 3}})
 				m.CountAttempt(ev, &surehook.Attempt{CreatedAt: now})
+				m.CountEnds([]storage.EndChange{{Tenant: ev.Tenant, Day: storage.DayOf(now), To: storage.EndSucceeded}})
 			}
 			if m.Close() == nil {
 				t.Fatal("no save failed")
@@ -63,6 +64,9 @@ func TestFailedSavesNeitherLoseNorRepeatCounts(t *testing.T) {
 		for _, r := range rows {
 			if r.UsageCounts != (storage.UsageCounts{Events: rounds, Bytes: 2 * rounds, Deliveries: 3 * rounds, Attempts: rounds}) {
 				t.Fatalf("%+v", r)
+			}
+			if r.Report.Succeeded != rounds || r.Report.Delays[0] != rounds {
+				t.Fatalf("the report is %+v, want %d successes without delay", r.Report, rounds)
 			}
 		}
 	})

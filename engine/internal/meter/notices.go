@@ -1,6 +1,8 @@
 package meter
 
 import (
+	"context"
+	"fmt"
 	"slices"
 
 	"github.com/surehook/surehook/internal/core/storage"
@@ -47,4 +49,22 @@ func (m *Meter) report(key storage.TenantDay, a *account, t threshold) {
 	}
 	m.notices = append(m.notices, storage.QuotaNotice{TenantDay: owned(key), Quota: quotaNames[t.index], Percent: t.percent, Limit: t.limit, Used: a.certain()[t.index]})
 	m.scheduleSave()
+}
+
+// Reached returns the limits that some tenants have reached today, except those that have changed since.
+func (m *Meter) Reached(ctx context.Context, tenants []string) ([]storage.QuotaNotice, error) {
+	notices, err := m.opt.Store.ReachedQuotas(ctx, storage.DayOf(m.opt.Now()), tenants)
+	if err != nil {
+		return nil, fmt.Errorf("reading the reached quotas: %w", err)
+	}
+	for i := range notices {
+		notices[i].Partner = m.opt.Partner(notices[i].Tenant)
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.DeleteFunc(notices, func(n storage.QuotaNotice) bool {
+		l, _ := m.limitsOf(n.Tenant)
+		index := slices.Index(quotaNames[:], n.Quota)
+		return index < 0 || l[index] != n.Limit
+	}), nil
 }

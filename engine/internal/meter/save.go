@@ -194,6 +194,7 @@ func (m *Meter) returnBatch() {
 	defer m.mu.Unlock()
 	for _, row := range m.batch.Rows {
 		m.add(row.TenantDay, row.Partner, row.UsageCounts)
+		m.unsavedRow(row.TenantDay, row.Partner).Report.Merge(row.Report)
 	}
 	m.notices = append(m.notices, m.batch.Notices...)
 	m.batch = nil

@@ -33,6 +33,8 @@ type Common struct {
 	EventTypes *typecheck.Cache
 	// RefusedEnqueued returns the events that stay in the store's outbox because they are refused.
 	RefusedEnqueued func() storage.RefusedEvents
+	// ReachedQuotas returns the current limits that some tenants have reached today.
+	ReachedQuotas func(ctx context.Context, tenants []string) ([]storage.QuotaNotice, error)
 	// Background is the state of the engine's periodic jobs and its clock.
 	Background background.Status
 	// WaitRecorded lets a test wait until the outcomes of the attempts made so far are in the store.

@@ -20,7 +20,8 @@ type Queue interface {
 	// Record stores outcomes in one transaction. It always keeps their attempts, changes a delivery
 	// only if its owner and attempt count still match, and updates each endpoint's health once.
 	// Repeating a batch changes nothing. If it refuses one outcome, it stores none.
-	// It completes each attempt with its Key, Late and NextDue. A repeated call needs that Key.
+	// It completes each attempt with its Key, Late and NextDue. A repeated call needs that Key,
+	// and replaces it if the earlier call stored nothing.
 	Record(ctx context.Context, r RecordRequest) (Recorded, error)
 	// Step records outcomes at ordered endpoints and claims the next deliveries in one transaction,
 	// with one result per step. It claims only a delivery that Claim would return without isolating
@@ -60,6 +61,7 @@ type Outcome struct {
 	Attempt  *surehook.Attempt // nil for a release and a skip
 	Wait     time.Duration     // until the retry
 	Version  int64             // of the endpoint, as the attempt used it
+	Origin   Origin            // optional; it spares the store a read of the event
 
 	// Extra means that a retried attempt does not count in the retry schedule:
 	// the delivery's FirstAttempt increases by one.

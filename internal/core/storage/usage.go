@@ -19,7 +19,12 @@ type Usage interface {
 	// PruneUsage deletes some of the days that ended more than retention before a time. A tenant's
 	// own retention applies if it is longer. It reports whether more such days may remain.
 	PruneUsage(ctx context.Context, before time.Time, retention time.Duration) (more bool, err error)
+	// WatchEnds sets the function that gets the changes to the delivery report, after the commit of each
+	// transaction of this process that has some. f must return quickly, and must not keep the slice.
+	WatchEnds(f func([]EndChange))
 
+	// ReachedQuotas returns the notices at 100% of some tenants on a day, without Partner and Used.
+	ReachedQuotas(ctx context.Context, day Day, tenants []string) ([]QuotaNotice, error)
 	// Quotas returns the quotas of those tenants that have one. Nil selects all tenants.
 	Quotas(ctx context.Context, tenants []string) (map[string]*surehook.Quota, error)
 	// AcceptedIDs returns the IDs that belong to a tenant's events, in the outbox or past it.
@@ -66,6 +71,9 @@ type UsageRow struct {
 	TenantDay
 	Partner string // under which the events were accepted; set only in a UsageBatch
 	UsageCounts
+	Report Report
+	// Unreported means that Report is incomplete, because a release without it counted some of the usage.
+	Unreported bool
 }
 
 // UsageBatch is one write of a process's counts. A process numbers its batches, so that it

@@ -129,7 +129,7 @@ func (s *site) addPeers(first, end int) {
 	s.clone("pull_sessions", `true`, first, end, `true`, map[string]string{"key": key, "tenant": name})
 	s.clone("audit_log", `true`, first, end, `true`, map[string]string{"key": key, "tenant": name, "target": name})
 	peer := fmt.Sprintf(`n / %d`, rowsPerPeer)
-	s.exec(`INSERT INTO usage_days SELECT %d, id, partner, 1, 1, 1, 1 FROM tenants WHERE partner = 'peers' ON CONFLICT DO NOTHING`, s.now/dayMs)
+	s.exec(`INSERT INTO usage_days (day, tenant, partner, events, bytes, deliveries, attempts) SELECT %d, id, partner, 1, 1, 1, 1 FROM tenants WHERE partner = 'peers' ON CONFLICT DO NOTHING`, s.now/dayMs)
 	s.addHistory(history{first: first * rowsPerPeer, end: end * rowsPerPeer, age: fmt.Sprintf(`n * 1000003 %% %d`, baseDays*dayMs), unfinished: true,
 		tenant: `'peer_' || (` + peer + `)`, partner: `'peers'`, endpoint: fmt.Sprintf(`%d + %s`, keyAt(s.now-1), peer)})
 }

@@ -69,6 +69,7 @@ func Run(t *testing.T, open Factory) {
 		sourceTests,
 		mailTests,
 		usageTests,
+		endingTests,
 		messageLogTests,
 		deletionTests,
 		recoveryTests,

@@ -6,8 +6,10 @@ import (
 )
 
 var usageTests = map[string]func(*env){
-	"Usage/a repeated batch counts once":  addUsage,
-	"Usage/reads quotas and accepted IDs": quotaInputs,
+	"Usage/a repeated batch counts once":          addUsage,
+	"Usage/reads quotas and accepted IDs":         quotaInputs,
+	"Usage/reports merge across batches and days": mergeReports,
+	"Usage/lists the quotas that were reached":    reachedQuotas,
 }
 
 func addUsage(e *env) {
@@ -39,4 +41,39 @@ func quotaInputs(e *env) {
 	e.publishEvent(own, false)
 	e.publishEvent(foreign, false)
 	e.same("the accepted IDs", of(e.s.AcceptedIDs(e.ctx, "acme", []string{own.ID, foreign.ID, "new"})).in(e), []string{own.ID})
+}
+
+func mergeReports(e *env) {
+	today := storage.DayOf(e.clock.Now())
+	row := func(day storage.Day, partner string, delays storage.Histogram) storage.UsageRow {
+		return storage.UsageRow{Tenant: "acme", Day: day, Partner: partner,
+			Report: storage.Report{Succeeded: 5, FirstAttempt: 4, Failed: 3, Expired: 2, Canceled: 1, Delays: delays}}
+	}
+	for i, rows := range [][]storage.UsageRow{
+		{row(today-1, "", storage.Histogram{1: 1, 20: 2}), row(today, "", nil)},
+		{row(today-1, "", storage.Histogram{20: 3, 100: 1}), row(today, "", storage.Histogram{1: 2})},
+		{row(today-1, "", nil), row(today, "north", storage.Histogram{1: 4})},
+	} {
+		of(e.s.AddUsage(e.ctx, &storage.UsageBatch{Writer: "node", Sequence: int64(i + 1), Rows: rows})).in(e)
+	}
+	reports := func(q storage.UsageQuery) []storage.Report {
+		q.Limit = 9
+		return each(of(e.s.ListUsage(e.ctx, q)).in(e), func(r storage.UsageRow) storage.Report { return r.Report })
+	}
+	times := func(n int64, delays storage.Histogram) storage.Report {
+		return storage.Report{Succeeded: 5 * n, FirstAttempt: 4 * n, Failed: 3 * n, Expired: 2 * n, Canceled: n, Delays: delays}
+	}
+	e.same("the days", reports(storage.UsageQuery{}), []storage.Report{times(3, storage.Histogram{1: 1, 20: 5, 100: 1}), times(3, storage.Histogram{1: 6})})
+	e.same("the period", reports(storage.UsageQuery{RankBy: "events"}), []storage.Report{times(6, storage.Histogram{1: 7, 20: 5, 100: 1})})
+	e.same("a partner's part", reports(storage.UsageQuery{RankBy: "events", Partner: "north"}), []storage.Report{times(1, storage.Histogram{1: 4})})
+}
+
+func reachedQuotas(e *env) {
+	today := storage.DayOf(e.clock.Now())
+	notice := func(tenant string, day storage.Day, percent int) storage.QuotaNotice {
+		return storage.QuotaNotice{Tenant: tenant, Day: day, Quota: "events_per_day", Percent: percent, Limit: 5}
+	}
+	notices := []storage.QuotaNotice{notice("acme", today, 100), notice("acme", today, 80), notice("acme", today-1, 100), notice("other", today, 100)}
+	of(e.s.AddUsage(e.ctx, &storage.UsageBatch{Writer: "node", Sequence: 1, Notices: notices})).in(e)
+	e.same("the reached quotas", of(e.s.ReachedQuotas(e.ctx, today, []string{"acme"})).in(e), []storage.QuotaNotice{notice("acme", today, 100)})
 }

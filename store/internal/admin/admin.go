@@ -113,6 +113,10 @@ type Tx interface {
 	// CancelDeliveries replaces the pending rows of deliveries, claimed or not, with cancellations. The
 	// deliveries are sorted by event and endpoint. See Sequences for the rows that waited behind them.
 	CancelDeliveries(deliveries []storage.DeliveryKey) ([]CanceledRow, error)
+	// CountedAs returns what each delivery counts as in the delivery report, by its stored attempts and cancellation.
+	CountedAs(deliveries []storage.DeliveryKey) ([]storage.Ending, error)
+	// NoteEnds keeps changes for the store's EndWatcher, which gets them if the transaction commits.
+	NoteEnds(changes []storage.EndChange)
 	// AddAttempts stores attempts that made no request, and sets their keys and IDs.
 	AddAttempts(attempts []*surehook.Attempt) error
 	// EraseEvents erases one or more events, whose keys ascend, and sets the counts in out.

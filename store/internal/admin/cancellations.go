@@ -78,6 +78,9 @@ func (c Cancellations) CancelDeliveries(ctx context.Context, deliveries []storag
 		if err := tx.AddAttempts(attempts); err != nil {
 			return err
 		}
+		if err := noteCanceled(tx, rows); err != nil {
+			return err
+		}
 		return Audit(tx, a)
 	})
 	if err != nil {

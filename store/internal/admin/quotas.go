@@ -50,6 +50,16 @@ func (u usage) AcceptedIDs(ctx context.Context, tenant string, ids []string) (ac
 	return accepted, err
 }
 
+func (u usage) ReachedQuotas(ctx context.Context, day storage.Day, tenants []string) (notices []storage.QuotaNotice, err error) {
+	err = u.db.ReadOnce(ctx, func(tx Tx) error {
+		notices = nil
+		n := storage.QuotaNotice{TenantDay: storage.TenantDay{Day: day}, Percent: 100}
+		return tx.Query(`SELECT tenant, quota, quota_limit FROM surehook.quota_notices WHERE day = $1 AND tenant = ANY($2::text[]) AND percent = $3 ORDER BY tenant, quota`,
+			[]any{int64(day), TextArray(tenants), n.Percent}, []any{&n.Tenant, &n.Quota, &n.Limit}, func() { notices = append(notices, n) })
+	})
+	return notices, err
+}
+
 // emitQuotaNotice adds an operational event to the outbox, if the notice is new and has a subscriber.
 func emitQuotaNotice(tx Tx, n storage.QuotaNotice) error {
 	inserted, err := tx.Exec(`INSERT INTO surehook.quota_notices (day, tenant, quota, quota_limit, percent) VALUES ($1, $2, $3, $4, $5) ON CONFLICT DO NOTHING`,

@@ -34,7 +34,8 @@ func cancelEvent(tx Tx, event int64, a *surehook.AuditEntry) (time.Time, error) 
 	case e.DeliverAt.IsZero():
 		return time.Time{}, surehook.Errorf(surehook.Conflict, "the event cannot be canceled, because it was not scheduled for a later time")
 	}
-	if _, err := queryKeys(tx, `SELECT endpoint_key FROM surehook.pending WHERE event_key = $1 ORDER BY endpoint_key FOR UPDATE`, event); err != nil {
+	rows, err := PendingDeliveries(tx, `WHERE event_key = $1 ORDER BY endpoint_key FOR UPDATE`, event)
+	if err != nil {
 		return time.Time{}, err
 	}
 	now, err := tx.Now()
@@ -43,6 +44,9 @@ func cancelEvent(tx Tx, event int64, a *surehook.AuditEntry) (time.Time, error) 
 	}
 	if e.ScheduleStatus(now) != surehook.Scheduled {
 		return time.Time{}, surehook.Errorf(surehook.Conflict, "the event cannot be canceled, because its delivery time has come")
+	}
+	if err := NoteEnded(tx, rows, surehook.CanceledDelivery, false); err != nil {
+		return time.Time{}, err
 	}
 	if _, err := tx.Exec(`DELETE FROM surehook.pending WHERE event_key = $1`, event); err != nil {
 		return time.Time{}, err

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook/internal/core/storage"
+	"github.com/surehook/surehook/store/internal/row"
 )
 
 // UsageSQL is the part of storage.Usage that differs between the databases.
@@ -17,20 +18,30 @@ type UsageSQL struct {
 	StoredIDs string
 }
 
-// The parts of the statement that adds to usage_days.
-const (
-	UsageInsert   = `INSERT INTO surehook.usage_days AS u (day, tenant, partner, events, bytes, deliveries, attempts) `
-	UsageConflict = ` ON CONFLICT (day, tenant, partner) DO UPDATE SET events = u.events + excluded.events, bytes = u.bytes + excluded.bytes,
-		deliveries = u.deliveries + excluded.deliveries, attempts = u.attempts + excluded.attempts`
-)
+// UsageInsert begins the statement that adds to usage_days.
+const UsageInsert = `INSERT INTO surehook.usage_days AS u (day, tenant, partner, events, bytes, deliveries, attempts,
+	succeeded, first_attempt, failed, expired, canceled, delays, reported) `
+
+// UsageConflict ends that statement. mergedDelays is an expression for the row's new histogram.
+// It leaves the column reported alone, which is false in a row that an earlier release inserted.
+func UsageConflict(mergedDelays string) string {
+	return ` ON CONFLICT (day, tenant, partner) DO UPDATE SET events = u.events + excluded.events, bytes = u.bytes + excluded.bytes,
+		deliveries = u.deliveries + excluded.deliveries, attempts = u.attempts + excluded.attempts,
+		succeeded = u.succeeded + excluded.succeeded, first_attempt = u.first_attempt + excluded.first_attempt,
+		failed = u.failed + excluded.failed, expired = u.expired + excluded.expired, canceled = u.canceled + excluded.canceled,
+		delays = CASE WHEN excluded.delays = '` + row.NoDelays + `' THEN u.delays ELSE ` + mergedDelays + ` END`
+}
 
 // NewUsage returns a store's storage.Usage.
-func NewUsage(db DB, sql UsageSQL) storage.Usage { return usage{db, sql} }
+func NewUsage(db DB, sql UsageSQL, ends *EndWatcher) storage.Usage { return usage{db, sql, ends} }
 
 type usage struct {
-	db  DB
-	sql UsageSQL
+	db   DB
+	sql  UsageSQL
+	ends *EndWatcher
 }
+
+func (u usage) WatchEnds(f func([]storage.EndChange)) { u.ends.Set(f) }
 
 func (u usage) AddUsage(ctx context.Context, batch *storage.UsageBatch) (storage.UsageTotals, error) {
 	// All nodes lock rows in one order.
