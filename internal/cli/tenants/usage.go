@@ -23,13 +23,17 @@ func UsageCmd(c *kit.CLI) *cobra.Command {
 	var filter client.UsageFilter
 	var since, until kit.When
 	var top int
-	var asCSV bool
+	var asCSV, report bool
 	cc := &cobra.Command{
 		Use:   "usage",
 		Short: "Show the tenants' daily usage, or rank them",
 		Long: `Show each tenant's events, bytes of event data, deliveries and attempts for each day in
-UTC. With --top or --sort, add up the period and rank the tenants instead.`,
+UTC. With --top or --sort, add up the period and rank the tenants instead.
+
+With --report, show how the deliveries ended, and the time from publishing to delivery.
+--csv and --json always have both.`,
 		Example: "  surehook usage --tenant acme --since 7d\n  surehook usage --top 10 --sort bytes --since 30d\n" +
+			"  surehook usage --tenant acme --report --top 1 --since 30d\n" +
 			"  surehook usage --since 2026-01-01 --until 2026-02-01 --csv > january.csv",
 		Args: kit.Exactly(),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, _ []string) error {
@@ -48,6 +52,9 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 			if asCSV {
 				return writeUsageCSV(c.Env.Stdout, rows)
 			}
+			if report {
+				return kit.List(c, rows, reportListing(filter.RankBy != ""))
+			}
 			return kit.List(c, rows, usageListing(filter.RankBy != ""))
 		}),
 	}
@@ -55,9 +62,10 @@ UTC. With --top or --sort, add up the period and rank the tenants instead.`,
 	fl.StringVar(&filter.TenantID, "tenant", "", "filter by tenant")
 	fl.StringVar(&filter.PartnerID, "partner", "", "filter by partner")
 	fl.Var(&since, "since", "the first day: a date, a time or a duration ago (30d)")
-	fl.Var(&until, "until", "only days that start before this date, time or duration ago")
+	fl.Var(&until, "until", "the day after the last one: a date, a time or a duration ago")
 	fl.IntVar(&top, "top", 0, "rank the tenants, and show this many")
 	fl.StringVar(&filter.RankBy, "sort", "", "rank the tenants by events, bytes, deliveries or attempts")
+	fl.BoolVar(&report, "report", false, "show how the deliveries ended, and how long they took")
 	fl.BoolVar(&asCSV, "csv", false, "write CSV that is safe to open in a spreadsheet")
 	kit.Offer(cc, "sort", "events", "bytes", "deliveries", "attempts")
 	return cc
@@ -91,7 +99,8 @@ func usageListing(ranked bool) kit.Listing[client.Usage] {
 // writeUsageCSV writes the rows as CSV. It writes nothing if a page
 // cannot be read, so that a partial report is never taken for a whole one.
 func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error]) error {
-	records := [][]string{{"tenant_id", "day", "events", "bytes", "deliveries", "attempts"}}
+	records := [][]string{{"tenant_id", "day", "events", "bytes", "deliveries", "attempts",
+		"succeeded", "succeeded_first_attempt", "failed", "expired", "canceled", "p50_ms", "p95_ms", "p99_ms"}}
 	for u, err := range rows {
 		if err != nil {
 			return err
@@ -99,6 +108,13 @@ func writeUsageCSV(w io.Writer, rows iter.Seq2[client.Usage, error]) error {
 		record := []string{spreadsheetText(kit.Deref(u.TenantID)), u.Day}
 		for _, n := range []int64{u.Events, u.Bytes, u.Deliveries, u.Attempts} {
 			record = append(record, strconv.FormatInt(n, 10))
+		}
+		for _, n := range reportFigures(u.Report) {
+			field := ""
+			if n != nil {
+				field = strconv.FormatInt(*n, 10)
+			}
+			record = append(record, field)
 		}
 		records = append(records, record)
 	}

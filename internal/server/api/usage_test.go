@@ -32,13 +32,14 @@ func TestUsageReports(t *testing.T) {
 		s.admin("PUT", "/v1/partners/south", `{}`).succeeded()
 		south := s.admin("POST", "/v1/keys", `{"name":"south","partner_id":"south","permissions":["read"]}`).field("key").(string)
 		acme := s.key("acme", "read")
-		second := (first + 1).String()
+		second, third := (first + 1).String(), (first + 2).String()
 		for _, c := range []struct{ key, query, want string }{
 			{adminKey, "", "acme:1 acme:6 bolt:7 <nil>:8 cogs:3"},
 			{adminKey, "tenant_id=acme", "acme:1 acme:6"},
 			{adminKey, "partner_id=north", "acme:1 acme:2"},
 			{adminKey, "until=" + second, "acme:1"},
-			{adminKey, "since=" + second + "T12:00:00Z&until=" + second + "T13:00:00Z", "acme:6 bolt:7"},
+			{adminKey, "since=" + second + "T15:00:00Z&until=" + third + "T15:00:00Z", "acme:6 bolt:7"}, // adjacent periods share no day
+			{adminKey, "since=" + third + "T15:00:00Z", "<nil>:8 cogs:3"},
 			{adminKey, "group_by=tenant", "<nil>:8 acme:7 bolt:7 cogs:3"},
 			{adminKey, "sort=bytes&since=" + second, "cogs:3 acme:6 bolt:7 <nil>:8"},
 			{south, "", "acme:4 cogs:3"},
@@ -57,7 +58,7 @@ func TestUsageReports(t *testing.T) {
 		s.do(south, "GET", "/v1/usage?partner_id=north", "").refused(403, surehook.Forbidden, "")
 		daily := s.admin("GET", "/v1/usage?limit=1", "").field("next").(string)
 		for query, path := range map[string]string{"sort=name": "sort", "sort=bytes&group_by=day": "sort", "cursor=abc": "cursor",
-			"sort=bytes&cursor=" + daily: "cursor", "since=" + second + "&until=" + second: "until"} {
+			"sort=bytes&cursor=" + daily: "cursor", "since=" + second + "&until=" + second + "T12:00:00Z": "until"} {
 			s.admin("GET", "/v1/usage?"+query, "").refused(400, surehook.InvalidRequest, path)
 		}
 	})

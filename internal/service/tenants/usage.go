@@ -5,9 +5,12 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/binary"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/engineparts"
 	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/internal/service/access"
 	"github.com/surehook/surehook/internal/service/apitypes"
@@ -20,7 +23,7 @@ type ListUsageRequest struct {
 	TenantID  string    `query:"tenant_id" maxLength:"200" doc:"Only this tenant's usage."`
 	PartnerID string    `query:"partner_id" maxLength:"200" doc:"Only events that were accepted while their tenant belonged to this partner."`
 	Since     time.Time `query:"since" doc:"The first day, as a date such as 2026-01-01. A time selects the whole UTC day that contains it."`
-	Until     time.Time `query:"until" doc:"Only days that start before this date or time."`
+	Until     time.Time `query:"until" doc:"The day after the last one, as a date. A time selects the UTC day that contains it, and that day is not included."`
 	GroupBy   string    `query:"group_by" enum:"day,tenant" doc:"With tenant, the result is a ranking with one item for each tenant. The default is day, unless sort is set."`
 	Sort      string    `query:"sort" enum:"events,bytes,deliveries,attempts" doc:"The count by which tenants are ranked, largest first. The default is events."`
 	Cursor    string    `query:"cursor" maxLength:"512" doc:"The value of next from the previous page."`
@@ -35,6 +38,9 @@ type UsageView struct {
 	Bytes      int64               `json:"bytes" doc:"The size of their data."`
 	Deliveries int64               `json:"deliveries" doc:"The deliveries that they caused: one for each endpoint that subscribes to the event, unless its filter rejects it."`
 	Attempts   int64               `json:"attempts" doc:"Delivery attempts, including retries and replays."`
+
+	Report        *DeliveryReport `json:"report,omitempty" doc:"How the deliveries of these events have ended so far. It is absent if the item includes a day from before the upgrade to a release that counts this."`
+	QuotasReached []string        `json:"quotas_reached,omitempty" doc:"The limits that the tenant has reached today, such as events_per_day. Only an item that includes today has them."`
 }
 
 // ListUsage returns daily usage by day and tenant, or ranks tenants over a period.
@@ -75,11 +81,38 @@ func (s *Service) ListUsage(ctx context.Context, c *access.Principal, in ListUsa
 	out.Items = make([]UsageView, len(rows))
 	for i, r := range rows {
 		out.Items[i] = UsageView{TenantID: apitypes.NullString(r.Tenant), Events: r.Events, Bytes: r.Bytes, Deliveries: r.Deliveries, Attempts: r.Attempts}
+		if !r.Unreported {
+			out.Items[i].Report = viewReport(r.Report)
+		}
 		if q.RankBy == "" {
 			out.Items[i].Day = r.Day.String()
 		}
 	}
-	return out, nil
+	return out, s.markReachedQuotas(ctx, q, out.Items)
+}
+
+// markReachedQuotas sets QuotasReached in the items that include today.
+func (s *Service) markReachedQuotas(ctx context.Context, q storage.UsageQuery, items []UsageView) error {
+	today := storage.DayOf(s.now())
+	if q.Until != nil && *q.Until <= today {
+		return nil
+	}
+	current := map[string]*UsageView{}
+	for i, u := range items {
+		if u.Day == "" || u.Day == today.String() {
+			current[string(u.TenantID)] = &items[i]
+		}
+	}
+	if len(current) == 0 {
+		return nil
+	}
+	reached, err := engineparts.Of(s.e).ReachedQuotas(ctx, slices.Collect(maps.Keys(current)))
+	for _, n := range reached {
+		if u := current[n.Tenant]; q.Partner == "" || q.Partner == n.Partner { // not for a former partner
+			u.QuotasReached = append(u.QuotasReached, n.Quota)
+		}
+	}
+	return err
 }
 
 // query returns the report without its scope.
@@ -96,10 +129,11 @@ func (in *ListUsageRequest) query() (q storage.UsageQuery, err error) {
 		q.Since = new(storage.DayOf(in.Since))
 	}
 	if !in.Until.IsZero() {
-		if !in.Until.After(in.Since) {
-			return q, surehook.Invalid("until", "must be after since; it is excluded, so for one day use the next day")
+		// Both bounds are rounded down, so that adjacent periods never share a day.
+		q.Until = new(storage.DayOf(in.Until))
+		if q.Since != nil && *q.Until <= *q.Since {
+			return q, surehook.Invalid("until", "must be on a later day in UTC than since; it is excluded, so for one day use the next day")
 		}
-		q.Until = new(storage.DayOf(in.Until.Add(-time.Nanosecond)) + 1)
 	}
 	if in.Cursor != "" {
 		q.After, err = parseUsageCursor(q.RankBy, in.Cursor)
