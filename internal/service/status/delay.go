@@ -15,7 +15,7 @@ const delaySample = 200
 
 // DeliveryDelay is the time from accepting an event to its receiver's response.
 type DeliveryDelay struct {
-	Deliveries int                `json:"deliveries" doc:"The number of deliveries measured: those among the 200 attempts of the newest events that were a first attempt, and succeeded."`
+	Deliveries int                `json:"deliveries" doc:"The number of deliveries measured: those among the 200 attempts of the newest events that were a delivery's first success."`
 	P50MS      float64            `json:"p50_ms" doc:"The median delay in milliseconds."`
 	P95MS      float64            `json:"p95_ms" doc:"The 95th percentile in milliseconds."`
 	LatestAt   apitypes.Timestamp `json:"latest_at" doc:"When the latest of these deliveries arrived."`

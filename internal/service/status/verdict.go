@@ -42,7 +42,7 @@ type DeliverySummary struct {
 	Webhooks    EndpointStates     `json:"webhooks" doc:"The number of endpoints in each state."`
 	Pending     int64              `json:"pending" doc:"The backlog: the number of pending deliveries."`
 	DeadLetters int64              `json:"dead_letters" doc:"The number of deliveries that have failed, and have no retries left."`
-	Delay       *DeliveryDelay     `json:"delay,omitempty" doc:"The time from accepting an event to its receiver's response. Absent if no recent first attempt succeeded."`
+	Delay       *DeliveryDelay     `json:"delay,omitempty" doc:"The time from accepting an event to its receiver's response. Absent if no recent delivery succeeded."`
 	Attention   []TroubledEndpoint `json:"needs_attention" doc:"Up to five endpoints that need attention, with the largest backlog first."`
 	More        bool               `json:"more_need_attention" doc:"Whether further endpoints need attention."`
 }

@@ -97,4 +97,12 @@ func searchHistory(e *env) {
 	e.same("a tenant's recent events", of(e.s.RecentTypes(e.ctx, surehook.Viewer{Tenant: "acme"}, 9)).in(e)[own.Type].Events, int64(1))
 	delays := of(e.s.RecentDelays(e.ctx, surehook.Viewer{}, 9)).in(e)
 	e.same("the delays", each(delays, func(d storage.Delay) time.Duration { return d.Delay }), []time.Duration{succeeded.Attempt.Duration})
+
+	e.clock.Advance(time.Hour)
+	e.record(e.outcome(e.claimOne(ep), surehook.DecisionComplete))
+	e.replay(ep, own.Key)
+	e.record(e.outcome(e.claimOne(ep), surehook.DecisionComplete))
+	delays = of(e.s.RecentDelays(e.ctx, surehook.Viewer{}, 9)).in(e)
+	e.same("the delays after a retry and a repeat", each(delays, func(d storage.Delay) time.Duration { return d.Delay }),
+		[]time.Duration{time.Hour + succeeded.Attempt.Duration, succeeded.Attempt.Duration})
 }

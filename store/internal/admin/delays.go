@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"slices"
 
 	"github.com/surehook/surehook"
 	"github.com/surehook/surehook/internal/core/storage"
@@ -15,8 +16,11 @@ func (s Store) RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]st
 		if err != nil {
 			return nil, err
 		}
-		successes, err := firstAttemptSuccesses(tx, t, n)
+		successes, err := recentSuccesses(tx, t, n)
 		if err != nil {
+			return nil, err
+		}
+		if successes, err = withoutRepeats(tx, successes); err != nil {
 			return nil, err
 		}
 		found, err := eventsByKey(tx, keysOf(successes, func(a surehook.Attempt) int64 { return a.EventKey }), Query{})
@@ -58,22 +62,45 @@ func recentAttemptTimeline(tx HistoryTx, v surehook.Viewer, n int) (timeline, er
 	return attempts, err
 }
 
-// firstAttemptSuccesses examines n attempts of the newest events, in the order of the primary key.
+// recentSuccesses examines n attempts of the newest events, in the order of the primary key.
 // It filters them after the limit, so that failing receivers cannot lengthen the scan.
-func firstAttemptSuccesses(tx HistoryTx, t timeline, n int) ([]surehook.Attempt, error) {
+func recentSuccesses(tx HistoryTx, t timeline, n int) ([]surehook.Attempt, error) {
 	var successes []surehook.Attempt
 	var a surehook.Attempt
 	var status, flags int
 	err := t.walk(tx, func(q Query, _ string) (bool, error) {
-		sql := `SELECT a.event_key, a.number, a.status, a.flags, a.created_at, CAST(a.duration_us AS bigint) * 1000
+		sql := `SELECT a.event_key, a.endpoint_key, a.number, a.status, a.flags, a.created_at, CAST(a.duration_us AS bigint) * 1000
 			FROM surehook.attempts a` + q.Where() + ` ORDER BY a.event_key DESC LIMIT ` + q.Arg(n)
-		err := tx.Query(sql, q.Args, []any{&a.EventKey, &a.Number, &status, &flags, &a.CreatedAt, (*int64)(&a.Duration)}, func() {
+		err := tx.Query(sql, q.Args, []any{&a.EventKey, &a.EndpointKey, &a.Number, &status, &flags, &a.CreatedAt, (*int64)(&a.Duration)}, func() {
 			n--
-			if a.Number == 1 && row.Status(status) == surehook.AttemptSucceeded && flags&row.Test == 0 {
+			if row.Status(status) == surehook.AttemptSucceeded && flags&row.Test == 0 {
 				successes = append(successes, a)
 			}
 		})
 		return n == 0, err
+	})
+	return successes, err
+}
+
+// withoutRepeats leaves out the successes of deliveries that had succeeded before.
+func withoutRepeats(tx HistoryTx, successes []surehook.Attempt) ([]surehook.Attempt, error) {
+	l := Lookup{Table: "attempts", Columns: `x.event_key, x.endpoint_key, x.number`}
+	var endpoints []int64
+	for _, a := range successes {
+		if a.Number > 1 {
+			l.Events, endpoints = append(l.Events, a.EventKey), append(endpoints, a.EndpointKey)
+		}
+	}
+	if l.Events == nil {
+		return successes, nil
+	}
+	l.Where.anyOf(unindexed+`x.endpoint_key`, endpoints)
+	l.Where.Add(`x.` + row.IsSucceeded)
+	var found surehook.Attempt
+	err := tx.QueryByEvent(l, []any{&found.EventKey, &found.EndpointKey, &found.Number}, func() {
+		successes = slices.DeleteFunc(successes, func(a surehook.Attempt) bool {
+			return a.EventKey == found.EventKey && a.EndpointKey == found.EndpointKey && a.Number > found.Number
+		})
 	})
 	return successes, err
 }
