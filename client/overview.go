@@ -29,6 +29,14 @@ func (c *Client) AllStats(ctx context.Context, since, until time.Time, step time
 	return out.Items, err
 }
 
+// TenantStats sums the attempts of a tenant's endpoints.
+func (c *Client) TenantStats(ctx context.Context, tenant string, since, until time.Time, step time.Duration) ([]StatsBucket, error) {
+	query := window(since, until, step)
+	query.Set("tenant_id", tenant)
+	out, err := get[page[StatsBucket]](ctx, c, "/v1/stats", query)
+	return out.Items, err
+}
+
 // System is what runs, and what its lanes hold. Lanes are those of the node that
 // answered, the rest is the whole store's.
 type System struct {

@@ -92,6 +92,7 @@ var schemasOf = map[reflect.Type]string{
 	reflect.TypeFor[client.Session]():            "PullSessionView",
 	reflect.TypeFor[client.Skipped]():            "SkippedView",
 	reflect.TypeFor[client.StatsBucket]():        "StatsBucket",
+	reflect.TypeFor[client.AttemptFeed]():        "AttemptFeed",
 	reflect.TypeFor[client.DeliveryReport]():     "DeliveryReport",
 	reflect.TypeFor[client.Usage]():              "UsageView",
 	reflect.TypeFor[client.System]():             "SystemOutBody",

@@ -15,6 +15,14 @@ func meters(t *testing.T, c *client.Client) {
 	if u := collect(t, c.Usage(t.Context(), client.UsageFilter{TenantID: "unused"})); len(u) != 0 {
 		t.Error(u)
 	}
+	if feed := must[client.AttemptFeed](t)(c.FollowAttempts(t.Context(), "", 1)); len(feed.Items) > 1 || feed.Next == "" {
+		t.Errorf("the first page of one attempt is %+v", feed)
+	}
+	for _, b := range must[[]client.StatsBucket](t)(c.TenantStats(t.Context(), "unused", time.Time{}, time.Time{}, time.Hour)) {
+		if b.Attempts != 0 {
+			t.Errorf("an unused tenant has the attempts %+v", b)
+		}
+	}
 }
 
 func TestQuotaErrorIsReturnedAtOnce(t *testing.T) {

@@ -42,7 +42,7 @@ func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, 
 
 // sumAttempts fills consecutive buckets, the last of which ends at until.
 func (s *Store) sumAttempts(ctx context.Context, tx pgx.Tx, f storage.StatsFilter, until time.Time, step time.Duration, out []storage.StatsBucket) error {
-	endpoints, err := admin.VisibleEndpoints(s.adminTx(ctx, tx), f.For, f.Endpoint)
+	endpoints, err := admin.OwnedEndpoints(s.adminTx(ctx, tx), f.For, f.Endpoint)
 	if err != nil {
 		return err
 	}

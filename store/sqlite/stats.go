@@ -37,7 +37,10 @@ func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, 
 		if err != nil {
 			return err
 		}
-		q := statsOf(f)
+		q, err := statsOf(s.adminTx(c), f)
+		if err != nil {
+			return err
+		}
 		q.Add(`key >= ? AND key < ? AND created_at >= ? AND created_at < ? AND `+row.CountedSQL(attemptCode), low, high, row.CeilMillis(since), row.CeilMillis(until))
 		return c.each(dialect.Replace(`SELECT status, created_at, duration_us FROM attempts a`+q.Where()), q.Args, func(st *sqlite3.Stmt) error {
 			i := int(time.UnixMilli(st.ColumnInt64(1)).Sub(since) / step)
@@ -61,15 +64,13 @@ func (s *Store) AttemptStats(ctx context.Context, f storage.StatsFilter, since, 
 
 // statsOf names the endpoints whose attempts are summed: the index of attempts is
 // read endpoint by endpoint.
-func statsOf(f storage.StatsFilter) (q admin.Query) {
-	q.AmongVisible(f.For, `a.endpoint_key`)
-	switch {
-	case f.Endpoint != 0:
-		q.Add(`a.endpoint_key = ?`, f.Endpoint)
-	case q.Conds == "":
+func statsOf(tx admin.Tx, f storage.StatsFilter) (q admin.Query, err error) {
+	endpoints, err := admin.OwnedEndpoints(tx, f.For, f.Endpoint)
+	q.Among(`a.endpoint_key`, endpoints)
+	if endpoints.All {
 		q.Add(`a.endpoint_key IN (SELECT k.key FROM endpoints k)`)
 	}
-	return q
+	return q, err
 }
 
 // attemptRange bounds attempts' keys so that they hold every attempt of a window.

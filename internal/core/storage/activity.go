@@ -27,7 +27,7 @@ type Activity interface {
 	AttemptStats(ctx context.Context, f StatsFilter, since, until time.Time, step time.Duration) ([]StatsBucket, error)
 	// RecentTypes counts by type the newest n events of a viewer's tenant or partner, or of all.
 	RecentTypes(ctx context.Context, v surehook.Viewer, n int) (map[string]TypeUse, error)
-	// RecentDelays examines up to n attempts of a viewer's newest events, and returns the first attempts that succeeded, except tests.
+	// RecentDelays examines up to n attempts of a viewer's newest events, and returns each delivery's first success, except tests.
 	RecentDelays(ctx context.Context, v surehook.Viewer, n int) ([]Delay, error)
 	// CountEndpoints counts the endpoints that v may see, and their deliveries.
 	CountEndpoints(ctx context.Context, v surehook.Viewer) (EndpointCounts, error)
@@ -90,7 +90,7 @@ type PendingCauses struct {
 // StatsFilter selects attempts. Zero fields select all.
 type StatsFilter struct {
 	Endpoint int64
-	For      surehook.Viewer
+	For      surehook.Viewer // includes its deleted endpoints
 	// Late lets a store skip attempts that were recorded this long after they began. The default is an hour.
 	Late time.Duration
 }

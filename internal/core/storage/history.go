@@ -37,6 +37,9 @@ type History interface {
 	// first. Unless the filter names an event, it examines at most scanLimit attempts. If it stopped at that
 	// limit, resume is the cursor from which to continue; otherwise it is 0.
 	SearchAttempts(ctx context.Context, f attemptlog.Filter, p surehook.Page, scanLimit int) (rows []surehook.Attempt, resume int64, err error)
+	// FollowAttempts returns up to limit attempts above a key, lowest key first, at the endpoints that v sees or saw
+	// before their deletion. No attempt is later stored below a key that it has returned.
+	FollowAttempts(ctx context.Context, v surehook.Viewer, after int64, limit int) ([]surehook.Attempt, error)
 }
 
 // DeliveryCounts counts an event's deliveries by status.

@@ -270,7 +270,10 @@ func (s *server) overviews() {
 	route(s, op{method: "GET", path: "/v1/overview", spec: operation.Overview, tag: tag, summary: "Get endpoint and delivery counts",
 		about: "Covers the endpoints visible to the API key."}, s.svc.Status.GetOverview)
 	route(s, op{method: "GET", path: "/v1/stats", spec: operation.Stats, tag: tag, summary: "Get statistics for all endpoints",
-		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.Status.GetStats)
+		about: "Returns attempt counts and latency over time for the endpoints visible to the API key, including deleted endpoints and excluding tests. If `since` is a multiple of the step, the latest bucket can lag by 10 seconds."}, s.svc.Status.GetStats)
+	route(s, op{method: "GET", path: "/v1/attempts", spec: operation.FollowAttempts, tag: tag, summary: "Follow all attempts",
+		about: "Lists the attempts at all endpoints visible to the API key, including deleted endpoints, oldest first. Keep `next`, and pass it as `cursor` to get every attempt that is recorded later."},
+		s.svc.History.FollowAttempts)
 	route(s, op{method: "GET", path: "/v1/usage", spec: operation.ListUsage, tag: tag, summary: "List usage",
 		about: "Returns one item for each day and tenant, oldest day first, or ranks the tenants over a period. A tenant's or partner's key sees only its own usage. The counts are at most 5 seconds old."}, s.svc.Tenants.ListUsage)
 	route(s, op{method: "GET", path: "/v1/webhooks/{id}/lane", spec: operation.WebhookLane, tag: tag, summary: "Get an endpoint's queue",

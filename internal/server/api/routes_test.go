@@ -67,7 +67,7 @@ func TestEveryRouteSucceeds(t *testing.T) {
 		{"PUT", "/v1/partners/p1", `{"name":"P","status":"suspended"}`}, {"GET", "/v1/partners", ""}, {"GET", "/v1/partners/p1", ""}, {"DELETE", "/v1/partners/p1", ""},
 		{"PUT", "/v1/profiles/legacy", `{"headers":{"Accept":""},"signatures":[{"header":"X-Mac","separator":""}],"disable":{}}`}, {"GET", "/v1/profiles", ""}, {"GET", "/v1/profiles/legacy", ""}, {"DELETE", "/v1/profiles/legacy", ""},
 		{"POST", "/v1/erasures", `{"ids":["` + event + `"]}`}, {"POST", "/v1/erasures", `{"tenant_id":"acme","identity_id":"ann"}`},
-		{"GET", "/v1/keys", ""}, {"GET", "/v1/audit-log", ""}, {"GET", "/v1/webhooks/" + hook + "/history", ""}, {"GET", "/v1/status", ""}, {"GET", "/v1/overview", ""}, {"GET", "/v1/stats", ""}, {"GET", "/v1/usage", ""}, {"GET", "/v1/problems", ""}, {"GET", "/v1/system", ""}, {"GET", "/v1/nodes", ""}, {"GET", "/v1/lanes", ""},
+		{"GET", "/v1/attempts", ""}, {"GET", "/v1/keys", ""}, {"GET", "/v1/audit-log", ""}, {"GET", "/v1/webhooks/" + hook + "/history", ""}, {"GET", "/v1/status", ""}, {"GET", "/v1/overview", ""}, {"GET", "/v1/stats", ""}, {"GET", "/v1/usage", ""}, {"GET", "/v1/problems", ""}, {"GET", "/v1/system", ""}, {"GET", "/v1/nodes", ""}, {"GET", "/v1/lanes", ""},
 		{"GET", "/v1/sources", ""}, {"GET", "/v1/sources/orders/refusals", ""}, {"POST", "/v1/sources/shop/retire", ""},
 		{"POST", "/v1/sources/preview", `{"message":{"body":"{\"type\":\"a\",\"data\":1}"}}`}, {"POST", "/v1/sources/orders/reprocess", `{}`},
 		{"POST", "/v1/sources/orders/discard", `{"all":true}`}, {"POST", "/v1/sources/table/take-over", ""},

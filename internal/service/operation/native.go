@@ -161,6 +161,7 @@ var (
 	Overview       = declare(Spec{ID: "overview", Access: read, Cost: Expensive})
 	GetInUse       = declare(Spec{ID: "getInUse", Access: read, Cost: Lookup})
 	Stats          = declare(Spec{ID: "stats", Access: read, Cost: Expensive})
+	FollowAttempts = declare(Spec{ID: "followAttempts", Access: read, Cost: Expensive})
 	ListUsage      = declare(Spec{ID: "listUsage", Access: read, Cost: Expensive})
 	WebhookLane    = declare(Spec{ID: "webhookLane", Access: read, Cost: Lookup})
 	WebhookPending = declare(Spec{ID: "webhookPending", Access: read, Cost: Lookup})

@@ -54,12 +54,26 @@ func (s *Service) GetWebhookStats(ctx context.Context, c *access.Principal, in G
 	return s.sum(ctx, storage.StatsFilter{Endpoint: ep.Key}, in.StatsWindow)
 }
 
-// GetStats sums over all endpoints that the caller sees.
-func (s *Service) GetStats(ctx context.Context, c *access.Principal, in StatsWindow) (*Stats, error) {
+// GetStatsRequest is the input of GetStats.
+type GetStatsRequest struct {
+	StatsWindow
+	TenantID string `query:"tenant_id" maxLength:"200" doc:"Only attempts at this tenant's endpoints."`
+}
+
+// GetStats sums over all endpoints that the caller sees, or over a tenant's. Deleted endpoints count too.
+func (s *Service) GetStats(ctx context.Context, c *access.Principal, in GetStatsRequest) (*Stats, error) {
 	if err := s.gate.Begin(c, operation.Stats, &in); err != nil {
 		return nil, err
 	}
-	return s.sum(ctx, storage.StatsFilter{For: c.Viewer()}, in)
+	tenant, err := c.Scope(in.TenantID)
+	if err != nil {
+		return nil, err
+	}
+	v := c.Viewer()
+	if tenant != "" {
+		v.Tenant, v.Partner = tenant, ""
+	}
+	return s.sum(ctx, storage.StatsFilter{For: v}, in.StatsWindow)
 }
 
 func (s *Service) sum(ctx context.Context, f storage.StatsFilter, in StatsWindow) (*Stats, error) {

@@ -17,13 +17,15 @@ var (
 		`platform (/v1/tenants\?search=|/console/tenants\?)`:                              "it searches up to 20,000 tenants, or looks among them for unregistered ones",
 		`platform /(v1|console)/events\?search=absent&since=`:                             "text has no index, because stored data may be compressed: a page reads up to 50,000 events, more than this store has",
 		`platform (/v1/usage\?sort=|/console/usage\?)`:                                    "it ranks all tenants",
+		`platform /v1/attempts\?`:                                                         "it merges the attempts of all endpoints",
 		`platform /console/search\?q=`:                                                    "it searches all tenants and endpoints",
 		`platform /v1/webhooks\?state=`:                                                   "it searches all endpoints",
 		`platform /v1/webhooks/export\?`:                                                  "it looks among all endpoints for managed ones, and counts the others",
 	}
 	growsWithHistory = map[string]string{
 		`PostgreSQL small .*(/events|/msg|/attempts|/deliveries|/attempt/endpoint/\{ep}|/endpoints/\{id}|/expressions)\?`: "a list that is shorter than a page has to ask each daily partition",
-		`/endpoint/\{ep}/stats\?`: "it counts the attempts of 28 days",
+		`PostgreSQL platform /v1/attempts\?`: "it asks each daily partition for every endpoint, until its page is full",
+		`/endpoint/\{ep}/stats\?`:            "it counts the attempts of 28 days",
 	}
 )
 

@@ -70,6 +70,7 @@ func Run(t *testing.T, open Factory) {
 		mailTests,
 		usageTests,
 		endingTests,
+		attemptFeedTests,
 		messageLogTests,
 		deletionTests,
 		recoveryTests,

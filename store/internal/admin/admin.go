@@ -38,6 +38,9 @@ type DB interface {
 	EndpointSearch() string
 	// Generation returns the current storage.Lease.Generation.
 	Generation() int64
+	// AttemptHorizon returns a key below which every attempt has been committed, or will never be.
+	// It must precede the snapshot that relies on it.
+	AttemptHorizon(ctx context.Context) (int64, error)
 	// SealPeriods implements storage.Recovery.
 	SealPeriods(ctx context.Context, endpoints ...int64) error
 }

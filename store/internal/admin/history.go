@@ -18,6 +18,8 @@ type HistoryTx interface {
 	Keys(since, until time.Time) (KeyRange, error)
 	// Walk calls f with consecutive parts of a range until f reports that it is done.
 	Walk(keys KeyRange, ascending bool, f func(KeyRange) (done bool, err error)) error
+	// Partitions divides a part from Walk into its partitions, in ascending order.
+	Partitions(part KeyRange) []KeyRange
 	// QueryByEvent is Query for rows that belong to some events. They come in any order.
 	QueryByEvent(l Lookup, dest []any, visit func()) error
 	// QueryLatest is Query for the latest attempt a of each endpoint that matches where.
@@ -27,6 +29,8 @@ type HistoryTx interface {
 	NewestAttempts(q *Query, endpoints []int64, keys KeyRange, n int) string
 	// Highest returns the n highest distinct values in a range that an index has for some endpoints.
 	Highest(index EndpointIndex, endpoints []int64, keys KeyRange, n int) ([]int64, error)
+	// LowestAttemptKeys visits the keys of each endpoint's n first attempts in a range.
+	LowestAttemptKeys(endpoints []int64, keys KeyRange, n int, visit func(endpoint, key int64)) error
 	// Payloads reads the data of events in the given order, until it has maxBytes.
 	Payloads(events []int64, maxBytes int) (map[int64][]byte, error)
 }

@@ -9,6 +9,7 @@ type Shared struct {
 	activity
 	addressing
 	Applications
+	attemptFeed
 	auditPruner
 	Backlog
 	Cancellations
@@ -44,6 +45,7 @@ func NewShared(db DB) Shared {
 		activity:            activity{db},
 		addressing:          addressing{db},
 		Applications:        Applications{DB: db},
+		attemptFeed:         attemptFeed{db},
 		auditPruner:         auditPruner{db},
 		customProfiles:      customProfiles{db},
 		deadLetterScanner:   deadLetterScanner{db},

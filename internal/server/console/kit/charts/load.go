@@ -42,7 +42,7 @@ const patience = 40 // milliseconds
 func Stats(v *session.Visit, endpoint string, since, until time.Time, step time.Duration) (status.Stats, error) {
 	window := status.StatsWindow{Since: since.UTC(), Until: until.UTC(), Step: int(step.Seconds()), Wait: patience}
 	if endpoint == "" {
-		return session.Call(v, v.Service.Status.GetStats, window)
+		return session.Call(v, v.Service.Status.GetStats, status.GetStatsRequest{StatsWindow: window})
 	}
 	return session.Call(v, v.Service.Status.GetWebhookStats, status.GetWebhookStatsRequest{ByWebhook: apitypes.ByWebhook{ID: endpoint}, StatsWindow: window})
 }
