@@ -139,6 +139,7 @@ func (c *Console) register(site *session.Site) {
 		register(site)
 	}
 	if site.Portal() {
+		usage.RegisterReport(site)
 		return
 	}
 	for _, register := range operatorPages {

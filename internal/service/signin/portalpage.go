@@ -13,7 +13,7 @@ import (
 const maxPortalPage = 2000
 
 // portalPages matches the paths of whole pages, but not of downloads or parts of pages.
-var portalPages = regexp.MustCompile(`^/(|dead-letters|(endpoints|events|event-types|replays|sentinels|sessions)(/[^/]+)?` +
+var portalPages = regexp.MustCompile(`^/(|dead-letters|report|(endpoints|events|event-types|replays|sentinels|sessions)(/[^/]+)?` +
 	`|events/cancel/deliveries|endpoints/[^/]+/(edit|test|expressions|authentication|undelivered|events/[^/]+/attempts/[^/]+))$`)
 
 // svixMessages matches Svix's name for the events section.

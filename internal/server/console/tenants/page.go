@@ -39,6 +39,7 @@ type tenantPage struct {
 	Endpoints  paging.List[display.EndpointRow]
 	Letters    paging.List[display.DeadLetter]
 	Usage      charts.Usage
+	Report     charts.Report
 	Email      status.EmailFailures // for platform sessions only
 	EraseFrom  string               // where an unfinished erasure continues
 }
@@ -86,6 +87,9 @@ func showTenant(v *session.Visit, name string, httpStatus int, form forms.State)
 		return err
 	}
 	if p.Usage, err = usage.OfTenant(v, id); err != nil {
+		return err
+	}
+	if p.Report, err = usage.ReportOf(v, id, layout.TenantPath(id)); err != nil {
 		return err
 	}
 	if v.Platform() {

@@ -1,4 +1,4 @@
-// Package usage ranks tenants by their usage.
+// Package usage ranks tenants by their usage, and shows a tenant's delivery report.
 package usage
 
 import (
@@ -10,8 +10,14 @@ import (
 //go:embed templates
 var templates embed.FS
 
-// Register adds the pages to a site.
+// Register adds the ranking to the console.
 func Register(s *session.Site) {
 	s.Pages.Add(templates)
 	s.Get("/usage", list)
+}
+
+// RegisterReport adds the delivery report to the portal.
+func RegisterReport(s *session.Site) {
+	s.Pages.Add(templates)
+	s.Get("/report", report)
 }

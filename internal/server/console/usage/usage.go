@@ -51,12 +51,16 @@ func list(v *session.Visit) error {
 
 // OfTenant reads the chart of a tenant's recent usage.
 func OfTenant(v *session.Visit, tenant string) (charts.Usage, error) {
-	first := firstOfDays(v, usageChartDays)
-	used, err := session.Call(v, v.Service.Tenants.ListUsage, tenants.ListUsageRequest{TenantID: tenant, Since: first.Start()})
+	return readDays(v, tenant, firstOfDays(v, usageChartDays), usageChartDays)
+}
+
+// readDays reads a tenant's usage on n days, including those without any.
+func readDays(v *session.Visit, tenant string, first storage.Day, n int) (charts.Usage, error) {
+	used, err := session.Call(v, v.Service.Tenants.ListUsage, tenants.ListUsageRequest{TenantID: tenant, Since: first.Start(), Until: (first + storage.Day(n)).Start()})
 	if err != nil {
 		return nil, err
 	}
-	chart := make(charts.Usage, usageChartDays)
+	chart := make(charts.Usage, n)
 	for i := range chart {
 		chart[i].Day = (first + storage.Day(i)).String()
 		if j := slices.IndexFunc(used.Items, func(u tenants.UsageView) bool { return u.Day == chart[i].Day }); j >= 0 {

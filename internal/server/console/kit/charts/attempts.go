@@ -161,7 +161,7 @@ func lines(bs []Bucket) template.HTML {
 }
 
 // Funcs are the template functions that draw charts.
-var Funcs = template.FuncMap{"bars": bars, "lines": lines, "axis": axis}
+var Funcs = template.FuncMap{"bars": bars, "lines": lines, "axis": axis, "wholeMillis": wholeMillis, "quotaLabel": quotaLabel}
 
 // Attempts is a chart with what belongs to it.
 type Attempts struct {

@@ -43,30 +43,47 @@ type usagePlot struct {
 	Bars   template.HTML
 }
 
+// series is one color of a bar chart.
+type series struct {
+	class, name string
+	value       func(tenants.UsageView) int64
+}
+
 // Plots returns the charts of the events and of their size.
 func (c Usage) Plots() []usagePlot {
 	return []usagePlot{
-		c.plot("Events per day", func(u tenants.UsageView) int64 { return u.Events }, format.Count),
-		c.plot("Event data per day", func(u tenants.UsageView) int64 { return u.Bytes }, func(n int64) string { return format.Size(n) }),
+		c.plot("Events per day", format.Count, series{class: "good", value: func(u tenants.UsageView) int64 { return u.Events }}),
+		c.plot("Event data per day", func(n int64) string { return format.Size(n) }, series{class: "good", value: func(u tenants.UsageView) int64 { return u.Bytes }}),
 	}
 }
 
-func (c Usage) plot(title string, value func(tenants.UsageView) int64, format func(int64) string) usagePlot {
-	top := axisTop(c, func(u tenants.UsageView) float64 { return float64(value(u)) })
+// plot draws a bar for each day, with the series stacked from the bottom.
+func (c Usage) plot(title string, format func(int64) string, stack ...series) usagePlot {
+	top := axisTop(c, func(u tenants.UsageView) (total float64) {
+		for _, part := range stack {
+			total += float64(part.value(u))
+		}
+		return total
+	})
 	var s strings.Builder
 	fmt.Fprintf(&s, `<svg class="chart" viewBox="0 0 %d %d" preserveAspectRatio="none" aria-hidden="true" focusable="false">`, chartW, chartH)
 	grid(&s, linearSteps)
 	width := float64(chartW) / float64(len(c))
 	for i, u := range c {
-		if value(u) == 0 {
-			continue
+		y := float64(chartH)
+		for _, part := range stack {
+			n := part.value(u)
+			if n == 0 {
+				continue
+			}
+			const gap, minHeight = 0.16, 1.5
+			height := max(float64(n)/top*(chartH-chartPad), minHeight)
+			y = max(y-height, 0)
+			fmt.Fprintf(&s, `<rect class="%s" x="%.1f" y="%.1f" width="%.1f" height="%.1f"><title>%s: %s</title></rect>`,
+				part.class, (float64(i)+gap/2)*width, y, (1-gap)*width, height, u.Day, strings.TrimSpace(format(n)+" "+part.name))
 		}
-		const gap, minHeight = 0.16, 1.5
-		height := max(float64(value(u))/top*(chartH-chartPad), minHeight)
-		fmt.Fprintf(&s, `<rect class="good" x="%.1f" y="%.1f" width="%.1f" height="%.1f"><title>%s: %s</title></rect>`,
-			(float64(i)+gap/2)*width, chartH-height, (1-gap)*width, height, u.Day, format(value(u)))
 	}
 	s.WriteString(`</svg>`)
-	bars := template.HTML(s.String()) //nolint:gosec // only numbers and dates
+	bars := template.HTML(s.String()) //nolint:gosec // only numbers, dates and fixed names
 	return usagePlot{Title: title, Labels: []string{format(int64(top)), format(int64(top / 2)), "0"}, Bars: bars}
 }
