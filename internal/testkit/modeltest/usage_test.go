@@ -143,6 +143,10 @@ func (u *usageModel) checkUsage(t *tenant) {
 		}
 	}
 	want["deliveries"] += len(received)
+	u.wantUsage(t, want)
+}
+
+func (u *usageModel) wantUsage(t *tenant, want map[string]int) {
 	got := u.admin.call("GET", "/v1/usage?group_by=tenant&tenant_id="+t.uid, "").Get("items.0")
 	for count, n := range want {
 		if got.Get(count).Int() != int64(n) {
