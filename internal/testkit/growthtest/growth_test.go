@@ -20,10 +20,12 @@ var (
 		`platform /console/search\?q=`:                                                            "it searches all tenants and endpoints",
 		`platform /v1/webhooks\?state=`:                                                           "it searches all endpoints",
 		`platform /v1/webhooks/export\?`:                                                          "it looks among all endpoints for managed ones, and counts the others",
+		`platform /v1/attempts\?`:                                                                 "it merges the attempts of all endpoints",
 	}
 	growsWithHistory = map[string]string{
 		`PostgreSQL small .*(/events|/msg|/attempts|/deliveries|/attempt/endpoint/\{ep}|/endpoints/\{id}|/expressions)\?`: "a list that is shorter than a page has to ask each daily partition",
-		`/endpoint/\{ep}/stats\?`: "it counts the attempts of 28 days",
+		`PostgreSQL platform /v1/attempts\?`: "it asks each daily partition for every endpoint, until its page is full",
+		`/endpoint/\{ep}/stats\?`:            "it counts the attempts of 28 days",
 	}
 )
 

@@ -70,6 +70,8 @@ func Run(t *testing.T, open Factory) {
 		sourceTests,
 		mailTests,
 		usageTests,
+		endingTests,
+		attemptFeedTests,
 		messageLogTests,
 		deletionTests,
 		recoveryTests,
