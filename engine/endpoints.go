@@ -233,7 +233,7 @@ func (e *Engine) SetSecret(ctx context.Context, id, secret string, by Actor) err
 	return err
 }
 
-// RevokePrevious ends a rotation's overlap at once. Without an overlap, it changes nothing.
+// RevokePrevious ends a rotation's overlap at once. Without a previous secret, it changes nothing.
 func (e *Engine) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
 	return e.rotator.RevokePrevious(ctx, id, by)
 }

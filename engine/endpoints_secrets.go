@@ -83,14 +83,18 @@ func (rt *rotator) RotateSvixSecret(ctx context.Context, id, secret string, grac
 }
 
 func (rt *rotator) RevokePrevious(ctx context.Context, id string, by Actor) (*surehook.Endpoint, error) {
+	audit := rt.audit(by, endpoint.ActionRevoke, id, "", "")
 	return rt.writer.Update(ctx, id, func(ep *surehook.Endpoint) error {
-		if !rt.secrets.HasOverlap(ep) {
+		if ep.Secrets.Previous == "" && len(ep.RetiredSecrets) == 0 {
 			return endpoint.ErrUnchanged
+		}
+		if !rt.secrets.HasOverlap(ep) { // the secret still goes, because this node's clock may be ahead
+			audit.Details = `{"overlap_ended":true}`
 		}
 		endpoint.EndOverlap(ep)
 		ep.UpdatedAt = rt.now()
 		return nil
-	}, rt.audit(by, endpoint.ActionRevoke, id, "", ""))
+	}, audit)
 }
 
 func (rt *rotator) ReadSecret(ctx context.Context, id string, by Actor) (string, error) {

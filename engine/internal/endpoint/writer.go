@@ -45,8 +45,9 @@ func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) 
 var ErrUnchanged = errors.New("the endpoint is unchanged")
 
 // Unchanged reports whether a patch has left an endpoint's settings, state and health as they were.
+// A patch of a damaged endpoint may be a repair.
 func Unchanged(was, is *surehook.Endpoint) bool {
-	return len(Changed(was, is)) == 0 && was.DisabledReason == is.DisabledReason && was.Health == is.Health
+	return len(was.Damaged) == 0 && len(Changed(was, is)) == 0 && was.DisabledReason == is.DisabledReason && was.Health == is.Health
 }
 
 // Update applies f to an endpoint in a transaction, and completes the audit entry. If f

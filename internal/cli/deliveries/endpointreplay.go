@@ -1,6 +1,7 @@
 package deliveries
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -33,7 +34,7 @@ at an ordered endpoint, their order. A background job queues them, and the comma
 its progress. A disabled endpoint needs --enable.
 
 To replay other events, name them with --event, or give a time range and an optional
---status. Such a replay is limited to 1,000 events, unless it runs in the background.
+--status. A range is limited to 1,000 events, unless it is replayed in the background.
 
 The exit code is 1 if an undelivered event cannot be sent, and the output says why.`,
 		Example: "  surehook endpoints replay whk_…\n  surehook endpoints replay whk_… --enable\n  surehook endpoints replay whk_… --since 24h --status succeeded --wait",
@@ -91,11 +92,8 @@ func optionalTime(w kit.When) *time.Time {
 }
 
 func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f replayFlags) error {
-	for _, event := range f.in.IDs {
-		hint := "choose one with surehook events replay " + shell.Arg(event) + " --endpoint " + shell.Arg(id) + " --tenant TENANT"
-		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
-			return err
-		}
+	if len(f.in.IDs) > 0 {
+		return replayIDs(ctx, c, api, id, f.in)
 	}
 	q, err := api.Replay(ctx, id, f.in)
 	switch {
@@ -111,10 +109,43 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 	if err := showQueued(c, q); err != nil {
 		return err
 	}
-	if q.Skipped != nil {
+	return failIfLeftOut(q.LeftOut)
+}
+
+// replayIDs replays any number of named events.
+func replayIDs(ctx context.Context, c *kit.CLI, api *client.Client, id string, in client.ReplayInput) error {
+	for _, event := range in.IDs {
+		hint := "choose one with surehook events replay " + shell.Arg(event) + " --endpoint " + shell.Arg(id) + " --tenant TENANT"
+		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
+			return err
+		}
+	}
+	var sum client.Queued
+	var skipped []client.SkippedEvent
+	status := func() string { return kit.Plural(sum.Queued, "delivery", "deliveries") + " queued" }
+	err := c.RunBulk(kit.Bulk{Status: status, Result: func() error { return showQueued(c, sum) }}, func(run *kit.BulkRun) error {
+		return run.InGroups(in.IDs, kit.IDsPerRequest, func(ids []string) error {
+			group := in
+			group.IDs = ids
+			q, err := api.Replay(ctx, id, group)
+			if err != nil {
+				return err
+			}
+			sum.Queued += q.Queued
+			sum.InProgress += q.InProgress
+			sum.Warning = cmp.Or(sum.Warning, q.Warning)
+			sum.Waiting = q.Waiting
+			if q.Skipped != nil {
+				skipped = append(skipped, *q.Skipped...)
+				sum.Skipped = &skipped
+			}
+			return nil
+		})
+	})
+	if err == nil && skipped != nil {
 		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
-	return failIfLeftOut(q.LeftOut)
+	return err
 }
 
 // explainDisabled points to --enable if a replay was refused because the endpoint is disabled.

@@ -43,3 +43,15 @@ func TestHistoryOutlastsItsEndpoint(t *testing.T) {
 	stranger := s.portal("other", "read")
 	stranger.lacks(stranger.get("/portal/dead-letters"), hook)
 }
+
+func TestSkippedEventsAreFoundOutsideTheEndpointsPage(t *testing.T) {
+	s := lite(t)
+	hook := s.hook(`{"url":"` + unusedURL + `","tenant_id":"acme","enabled":false}`)
+	event := s.publish(`{"type":"order.paid","tenant_id":"acme","data":{}}`)
+	s.rest("PATCH", "/v1/webhooks/"+hook, `{"enabled":true}`)
+	b := s.signIn(adminKey)
+	b.sees(b.get("/console/tenants/acme"), http.StatusOK, "/console/tenants/acme?show=skipped")
+	b.sees(b.get("/console/tenants/acme?show=skipped"), http.StatusOK, "1 event was skipped", hook+"/undelivered")
+	b.sees(b.get("/console/events?webhook_id="+hook), http.StatusOK, "Show skipped events")
+	b.sees(b.get("/console/events?status=skipped&webhook_id="+hook), http.StatusOK, event, "1 skipped")
+}

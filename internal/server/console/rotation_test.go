@@ -135,9 +135,11 @@ func TestAnEndedOverlapIsNeitherShownNorRevoked(t *testing.T) {
 	s.until("the overlap has ended", func() bool { return s.rest("GET", api, "")["previous_secret_until"] == nil })
 	b.lacks(b.get(page+"?tab=settings"), "Revoke previous secret", "signed with both")
 
-	before := s.rest("GET", api, "")
 	b.sees(b.post(page+"/revoke-previous", "sure", "yes"), 200, "no longer signs")
-	s.wantUnchanged("after the revocation", api, before)
+	b.sees(b.get(page+"/history"), 200, "Its overlap had already ended")
+	before := s.rest("GET", api, "")
+	b.post(page+"/revoke-previous", "sure", "yes")
+	s.wantUnchanged("after a second revocation", api, before)
 	b.lacks(b.get(page+"/history"), "revoked")
 }
 

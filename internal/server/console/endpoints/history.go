@@ -89,7 +89,8 @@ type auditEntry struct {
 		Events  int64    `json:"events"`
 		Job     string   `json:"job"`
 
-		URLApplied bool `json:"url_applied"`
+		URLApplied   bool `json:"url_applied"`
+		OverlapEnded bool `json:"overlap_ended"`
 	}
 }
 
@@ -156,6 +157,8 @@ func (d auditEntry) moment() historyEntry {
 		}
 	case d.Action == "webhook.read_secret":
 		m.What = "Signing secret read."
+	case d.Action == "webhook.revoke_previous_secret" && x.OverlapEnded:
+		m.What = "Previous secret deleted. Its overlap had already ended."
 	case d.Action == "webhook.revoke_previous_secret":
 		m.What = "Previous secret revoked."
 	case d.Action == "delivery.cancel":

@@ -54,6 +54,9 @@ type createdLink struct {
 
 // show responds with a tenant's page, and with the portal link that its form created, until that expires.
 func show(v *session.Visit) error {
+	if v.Query("show") == "skipped" {
+		return showSkipped(v, parse.TenantSegment(v.R.PathValue("id")))
+	}
 	var link createdLink
 	v.ReadSecret(&link)
 	var form forms.State
