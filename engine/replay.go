@@ -166,6 +166,9 @@ type Skipped struct {
 	AcceptedSince time.Time
 	// LeftOut counts those among Events and Failed that the endpoint's current settings do not select.
 	LeftOut surehook.LeftOut
+	// Status is that of the replay which selects these events best: "undelivered", or "missed" for an
+	// inbox or if an event may have been scheduled.
+	Status string
 }
 
 // Skipped counts the replayable events that an endpoint's last outage left undelivered.

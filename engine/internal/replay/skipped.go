@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 )
 
 // Limits on counting undelivered events.
@@ -26,6 +27,7 @@ type Skipped struct {
 	Failed        int
 	AcceptedSince time.Time
 	LeftOut       surehook.LeftOut
+	Status        string
 }
 
 // CountSkipped counts the events that an endpoint's last outage left undelivered.
@@ -58,6 +60,10 @@ func (fd *Finder) CountSkipped(ctx context.Context, ep *surehook.Endpoint) (Skip
 	c.result.Since = earliest(c.occurred, c.accepted)
 	if c.result.More || c.scheduled || c.accepted.Sub(c.occurred) > time.Minute {
 		c.result.AcceptedSince = c.accepted
+	}
+	c.result.Status = storage.ReplayUndelivered
+	if ep.Pulled() || c.scheduled || c.result.More { // only missed finds a scheduled event by its delivery time
+		c.result.Status = "missed"
 	}
 	return c.result, nil
 }

@@ -70,14 +70,14 @@ func (f *replayFlags) complete() (err error) {
 	started := f.in.IDs != nil || f.in.Since != nil || f.in.AcceptedSince != nil
 	if !started && f.in.Until == nil && f.in.Status == "" {
 		f.in.Status = undelivered
-		f.wait = f.wait || !f.in.Background
 	}
+	f.wait = f.wait || f.in.Status == undelivered && !f.in.Background
 	f.in.Background = f.in.Background || f.wait
 	switch {
 	case f.in.Status == undelivered:
 		return nil
 	case f.in.Enable:
-		return kit.Usage("--enable works only with undelivered events; otherwise use surehook endpoints update --enable first")
+		return kit.Usage("--enable with a time range needs --status undelivered; for other replays, use surehook endpoints update --enable first")
 	case !started:
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
@@ -101,6 +101,11 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return explainDisabled(ctx, api, id, err)
 	case err != nil:
 		return err
+	}
+	if w, err := api.Webhook(ctx, id); err == nil && w.Paused { // the key may lack the permission to read
+		c.Hint("The endpoint is paused, so nothing is sent until: surehook endpoints resume %s", shell.Arg(id))
+	}
+	switch {
 	case q.Replay != nil && f.wait:
 		return watch(ctx, c, api, q.Replay.ID)
 	case q.Replay != nil:
@@ -124,7 +129,7 @@ func replayIDs(ctx context.Context, c *kit.CLI, api *client.Client, id string, i
 	var skipped []client.SkippedEvent
 	status := func() string { return kit.Plural(sum.Queued, "delivery", "deliveries") + " queued" }
 	err := c.RunBulk(kit.Bulk{Status: status, Result: func() error { return showQueued(c, sum) }}, func(run *kit.BulkRun) error {
-		return run.InGroups(in.IDs, kit.IDsPerRequest, func(ids []string) error {
+		return run.InGroups(inSequence(ctx, api, id, in.IDs), kit.IDsPerRequest, func(ids []string) error {
 			group := in
 			group.IDs = ids
 			q, err := api.Replay(ctx, id, group)
@@ -146,6 +151,24 @@ func replayIDs(ctx context.Context, c *kit.CLI, api *client.Client, id string, i
 		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
 	}
 	return err
+}
+
+// inSequence sorts the events for an ordered endpoint if they need several requests, because the
+// first request's events are sent before the next request. An event that cannot be read comes first.
+func inSequence(ctx context.Context, api *client.Client, endpoint string, ids []string) []string {
+	if len(ids) <= kit.IDsPerRequest {
+		return ids
+	}
+	w, err := api.Webhook(ctx, endpoint)
+	if err != nil || w.Ordering != "sequence" {
+		return ids
+	}
+	sequences := make(map[string]int64, len(ids))
+	for _, id := range ids {
+		ev, _ := api.TenantEvent(ctx, kit.Deref(w.TenantID), id) // the replay reports an unknown ID
+		sequences[id] = ev.Sequence
+	}
+	return slices.SortedStableFunc(slices.Values(ids), func(a, b string) int { return cmp.Compare(sequences[a], sequences[b]) })
 }
 
 // explainDisabled points to --enable if a replay was refused because the endpoint is disabled.

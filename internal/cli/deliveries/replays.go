@@ -2,6 +2,7 @@ package deliveries
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"time"
@@ -21,6 +22,9 @@ func watch(ctx context.Context, c *kit.CLI, api *client.Client, id string) error
 	defer poll.Stop()
 	for {
 		r, err := api.GetReplay(ctx, id)
+		if _, unreachable := errors.AsType[*client.ReachError](err); unreachable {
+			return c.Unfinished(err, "the replay continues on the server; follow it with surehook replays wait "+shell.Arg(id))
+		}
 		if err != nil {
 			return err
 		}
@@ -70,7 +74,7 @@ func scanned(r client.Replay) string {
 
 func emptyReplayReason(r client.Replay) string {
 	if kit.Deref(r.Status) == undelivered {
-		return "this endpoint has no undelivered events in that period"
+		return "this endpoint has no undelivered events left in that period"
 	}
 	return "no events match this endpoint and period, or their deliveries are already pending"
 }

@@ -46,7 +46,7 @@ removes its identities, owners and subjects. Existing backups still contain the 
 func erase(ctx context.Context, c *kit.CLI, api *client.Client, e client.Erasure) error {
 	var sum client.Erased
 	status := func() string {
-		return kit.Plural(sum.Events, "event", "events") + " erased, " + kit.Plural(sum.Deliveries, "delivery", "deliveries") + " canceled"
+		return kit.Plural(sum.Events, "event", "events") + " erased, " + kit.Plural(sum.Deliveries, "delivery", "deliveries") + " stopped"
 	}
 	return c.RunBulk(kit.Bulk{Status: status, Result: func() error { return c.Print(sum, status()) }}, func(run *kit.BulkRun) error {
 		send := func(ids []string) error {

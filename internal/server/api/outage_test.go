@@ -341,3 +341,25 @@ func TestABulkReplayKeepsAnOwnersOrder(t *testing.T) {
 		}
 	})
 }
+
+func TestTheOfferedReplayLeavesOutEventsOfAWidenedSubscription(t *testing.T) {
+	s := open(t)
+	hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, nil).URL+`","event_types":["a"],"enabled":false}`)
+	s.publish(`{"type":"a","data":1}`)
+	s.publish(`{"type":"b","data":1}`)
+	s.admin("PATCH", hook, `{"event_types":["a","b"]}`)
+	s.recoverOutage(hook, 1, 0)
+}
+
+func TestAReplayOfFailedDeliveriesNamesOneAtADisabledEndpoint(t *testing.T) {
+	s := open(t)
+	hook := "/v1/webhooks/" + s.hook(`{"url":"`+receivertest.New(t, respond(400)).URL+`","limits":{"attempts":1}}`)
+	s.ends("dead", "")
+	s.admin("PATCH", hook, `{"enabled":false}`)
+	var letters struct{ Items []struct{ ID string } }
+	s.admin("GET", "/v1/dead-letters", "").into(&letters)
+	a := s.admin("POST", "/v1/dead-letters/replay", `{"ids":["`+letters.Items[0].ID+`"]}`)
+	if a.Status != 409 || !strings.Contains(string(a.Raw), `"ids[0]"`) {
+		t.Errorf("%d %s", a.Status, a.Raw)
+	}
+}

@@ -136,7 +136,7 @@ func TestAnEndedOverlapIsNeitherShownNorRevoked(t *testing.T) {
 	b.lacks(b.get(page+"?tab=settings"), "Revoke previous secret", "signed with both")
 
 	b.sees(b.post(page+"/revoke-previous", "sure", "yes"), 200, "no longer signs")
-	b.sees(b.get(page+"/history"), 200, "Its overlap had already ended")
+	b.sees(b.get(page+"?tab=history"), 200, "Its overlap had already ended")
 	before := s.rest("GET", api, "")
 	b.post(page+"/revoke-previous", "sure", "yes")
 	s.wantUnchanged("after a second revocation", api, before)

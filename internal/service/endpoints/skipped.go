@@ -49,7 +49,7 @@ func (s *Service) skipped(ctx context.Context, id string) (SkippedView, error) {
 		view.AcceptedSince = new(found.AcceptedSince.UTC())
 		bounds += fmt.Sprintf(`"accepted_since":%q,`, view.AcceptedSince.Format(time.RFC3339Nano))
 	}
-	view.Replay = fmt.Sprintf(`POST /v1/webhooks/%s/replay {"status":"missed",%s"background":true}`, id, bounds)
+	view.Replay = fmt.Sprintf(`POST /v1/webhooks/%s/replay {"status":%q,%s"background":true}`, id, found.Status, bounds)
 	return view, nil
 }
 

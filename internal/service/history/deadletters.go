@@ -3,6 +3,7 @@ package history
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -174,6 +175,15 @@ type batchOf struct {
 
 func (b *batchOf) path(i int) string { return fmt.Sprintf("ids[%d]", b.at[min(i, len(b.at)-1)]) }
 
+// refusal adds the path of the batch's first ID to an error about its endpoint, so that a client can tell which IDs to leave out.
+func (b *batchOf) refusal(err error) error {
+	e, ok := errors.AsType[*surehook.Error](err)
+	if !ok || e.Code != surehook.Conflict && e.Code != surehook.NotFound {
+		return err
+	}
+	return &surehook.Error{Code: e.Code, Message: e.Message, Fields: []surehook.FieldError{{Path: b.path(0), Message: b.hook + ": " + e.Message}}}
+}
+
 func byHook(letters []*surehook.DeadLetter) []*batchOf {
 	var out []*batchOf
 	found := make(map[string]*batchOf)
@@ -211,7 +221,7 @@ func (s *Service) ReplayDeadLetters(ctx context.Context, c *access.Principal, in
 		batches := byHook(letters)
 		for _, b := range batches { // check every endpoint before anything is queued
 			if _, err := s.e.CheckReplay(ctx, engine.EventReplay{Endpoint: b.hook, Keys: b.keys, Path: b.path, Failed: true}); err != nil {
-				return nil, err
+				return nil, b.refusal(err)
 			}
 		}
 		var sum engine.ReplayReceipt

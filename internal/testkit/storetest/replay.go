@@ -119,9 +119,9 @@ func replayDies(e *env) {
 	ls := e.letters()
 	e.same("letters", len(ls), 1)
 	e.same("attempts", ls[0].Attempts, 2)
-	// The first run's late success isn't the second run's.
+	// The first run's late success has delivered the event.
 	e.record(e.outcome(old, surehook.DecisionComplete))
-	e.same("letters", len(e.letters()), 1)
+	e.same("letters", len(e.letters()), 0)
 }
 
 // fates publishes an event for each status; the result is by status.
