@@ -151,7 +151,7 @@ func (w *worker) report(ev *surehook.Event, o storage.Outcome, blocked schedule.
 	}
 	w.observe(Try{Endpoint: w.route.Endpoint, Event: ev, Attempt: o.Attempt, Decision: o.Decision, Wait: o.Wait,
 		Host: w.route.Host(), First: d.FirstAttempt == 1 && d.Attempt == 0, Due: d.Due, Blocked: blocked.Since(d.Due)})
-	o.Origin = storage.OriginOf(ev)
+	o.Origin = storage.OriginOf(ev).At(w.route.Tenant, w.route.Partner)
 	rule := w.turn.Policy.HealthRule()
 	rule.Disabled = w.opt.DisabledEvent
 	return result{Outcome: o, lane: w.lane, rule: rule, occurred: ev.OccurredAt, deliverAt: ev.DeliverAt}

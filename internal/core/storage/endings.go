@@ -62,6 +62,16 @@ func OriginOf(ev *surehook.Event) Origin {
 	return Origin{TenantDay: TenantDay{Tenant: ev.Tenant, Day: DayOf(ev.CreatedAt)}, Partner: ev.Partner, Start: ev.Start(), Metered: Metered(ev)}
 }
 
+// At returns the origin of the event's delivery to an endpoint of a tenant, a partner or the platform.
+// A delivery is in the report of its endpoint's owner, who is the one that can see it.
+func (o Origin) At(tenant, partner string) Origin {
+	if tenant == "" {
+		o.Tenant = ""
+		o.Partner = partner
+	}
+	return o
+}
+
 // EndChange is a change of what one delivery counts as.
 type EndChange struct {
 	Origin

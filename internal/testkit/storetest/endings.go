@@ -10,6 +10,7 @@ import (
 
 var endingTests = map[string]func(*env){
 	"Endings/a delivery counts once across replays":       endingsOfReplays,
+	"Endings/a delivery counts for its endpoint's owner":  endingsOfSharedEndpoints,
 	"Endings/ordered steps count":                         endingsOfSteps,
 	"Endings/an acknowledgment counts from the due time":  endingsOfAcknowledgments,
 	"Endings/a cancellation counts until it is withdrawn": endingsOfCancellations,
@@ -56,8 +57,19 @@ func (e *env) cancel(d storage.Delivery) {
 	e.same("the canceled deliveries", len(of(e.s.CancelDeliveries(e.ctx, []storage.CancelTarget{target}, nil)).in(e)), 1)
 }
 
+func endingsOfSharedEndpoints(e *env) {
+	w := e.watchEndings()
+	for _, partner := range []string{"", "reseller"} {
+		ep := e.endpoint(func(ep *surehook.Endpoint) { ep.Partner = partner })
+		e.record(e.outcome(e.acmeDelivery(true, ep), surehook.DecisionFail))
+		e.same("the failure's owner", []string{w.last.Tenant, w.last.Partner}, []string{"", partner})
+		e.cancel(e.acmeDelivery(false, ep))
+	}
+	w.are("the tenant's report", storage.Report{})
+}
+
 func endingsOfReplays(e *env) {
-	w, ep := e.watchEndings(), e.endpoint()
+	w, ep := e.watchEndings(), e.endpoint(inTenant("acme"))
 	day := storage.DayOf(e.clock.Now())
 	d := e.acmeDelivery(true, ep)
 	again := func(decision surehook.Decision) {
@@ -86,7 +98,7 @@ func endingsOfReplays(e *env) {
 }
 
 func endingsOfSteps(e *env) {
-	w, ep := e.watchEndings(), e.orderedEndpoint()
+	w, ep := e.watchEndings(), e.endpoint(inTenant("acme"), func(ep *surehook.Endpoint) { ep.Ordered = true })
 	ev := e.owned("acme", "order-1")
 	e.publishEvent(ev, false, ep)
 	for range 2 {
@@ -100,7 +112,7 @@ func endingsOfSteps(e *env) {
 
 func endingsOfAcknowledgments(e *env) {
 	w := e.watchEndings()
-	ep := e.endpoint(func(ep *surehook.Endpoint) { ep.URL, ep.Inbox = "", storage.OwnInbox })
+	ep := e.endpoint(inTenant("acme"), func(ep *surehook.Endpoint) { ep.URL, ep.Inbox = "", storage.OwnInbox })
 	ev := e.person("acme", "")
 	ev.DeliverAt = ms(e.clock.Now().Add(time.Hour))
 	e.publishEvent(ev, false, ep)
@@ -111,7 +123,7 @@ func endingsOfAcknowledgments(e *env) {
 }
 
 func endingsOfCancellations(e *env) {
-	w, ep := e.watchEndings(), e.endpoint()
+	w, ep := e.watchEndings(), e.endpoint(inTenant("acme"))
 	waiting, inFlight := e.acmeDelivery(false, ep), e.acmeDelivery(true, ep)
 	e.cancel(waiting)
 	e.cancel(inFlight)
@@ -125,14 +137,14 @@ func endingsOfCancellations(e *env) {
 
 	scheduled := e.person("acme", "")
 	scheduled.DeliverAt = e.clock.Now().Add(time.Hour)
-	e.publishEvent(scheduled, false, ep, e.endpoint())
+	e.publishEvent(scheduled, false, ep, e.endpoint(inTenant("acme")))
 	of(e.s.CancelEvent(e.ctx, scheduled.Key, nil)).in(e)
 	w.are("after canceling an event", storage.Report{Succeeded: 1, FirstAttempt: 1, Failed: 1, Canceled: 2})
 }
 
 func endingsWithoutRequests(e *env) {
 	w := e.watchEndings()
-	disabled, deleted, held := e.endpoint(), e.endpoint(), e.endpoint()
+	disabled, deleted, held := e.endpoint(inTenant("acme")), e.endpoint(inTenant("acme")), e.endpoint(inTenant("acme"))
 	e.publishEvent(e.person("acme", ""), false, disabled, deleted)
 	test := e.person("acme", "")
 	test.About = disabled.ID

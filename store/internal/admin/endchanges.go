@@ -31,24 +31,24 @@ func (w *EndWatcher) FillOrigins(ctx context.Context, db DB, outcomes []storage.
 	if w.f.Load() == nil {
 		return nil
 	}
-	var events []int64
+	var lacking []*storage.Outcome
+	var deliveries []storage.DeliveryKey
 	for i := range outcomes {
-		if lacksOrigin(&outcomes[i]) {
-			events = append(events, outcomes[i].Delivery.EventKey)
+		if o := &outcomes[i]; lacksOrigin(o) {
+			lacking = append(lacking, o)
+			deliveries = append(deliveries, storage.DeliveryKey{Event: o.Delivery.EventKey, Endpoint: o.Delivery.EndpointKey})
 		}
 	}
-	if events == nil {
+	if lacking == nil {
 		return nil
 	}
-	origins, err := readHistory(ctx, db, func(tx HistoryTx) (map[int64]storage.Origin, error) {
-		return scanOrigins(func(dest []any, visit func()) error {
+	origins, err := readHistory(ctx, db, func(tx HistoryTx) ([]storage.Origin, error) {
+		return readOrigins(tx, deliveries, func(events []int64, dest []any, visit func()) error {
 			return tx.QueryByEvent(Lookup{Table: "events", Events: events, Columns: originColumns}, dest, visit)
 		})
 	})
-	for i := range outcomes {
-		if o := &outcomes[i]; lacksOrigin(o) {
-			o.Origin = origins[o.Delivery.EventKey]
-		}
+	for i, origin := range origins {
+		lacking[i].Origin = origin
 	}
 	return err
 }
@@ -60,16 +60,33 @@ func lacksOrigin(o *storage.Outcome) bool {
 
 const originColumns = `e.key, e.tenant, e.partner, e.type, e.about, e.message, e.created_at, e.deliver_at`
 
-// scanOrigins runs a query for originColumns, and returns the origins by the events' keys.
-func scanOrigins(query func(dest []any, visit func()) error) (map[int64]storage.Origin, error) {
-	origins := map[int64]storage.Origin{}
+// readOrigins returns the origin of each delivery. query selects originColumns of some events.
+func readOrigins(tx Tx, deliveries []storage.DeliveryKey, query func(events []int64, dest []any, visit func()) error) ([]storage.Origin, error) {
+	ofEvent := map[int64]storage.Origin{}
 	var e surehook.Event
 	var message string
-	err := query([]any{&e.Key, &e.Tenant, &e.Partner, &e.Type, &e.About, &message, &e.CreatedAt, &e.DeliverAt}, func() {
+	events := keysOf(deliveries, func(d storage.DeliveryKey) int64 { return d.Event })
+	err := query(events, []any{&e.Key, &e.Tenant, &e.Partner, &e.Type, &e.About, &message, &e.CreatedAt, &e.DeliverAt}, func() {
 		e.Message, _ = row.ParseMessage(message) // a damaged message is not an example
-		origins[e.Key] = storage.OriginOf(&e)
+		ofEvent[e.Key] = storage.OriginOf(&e)
 	})
-	return origins, err
+	if err != nil {
+		return nil, err
+	}
+	owners := map[int64]surehook.Viewer{}
+	var key int64
+	var owner surehook.Viewer
+	endpoints := slices.Compact(slices.Sorted(slices.Values(keysOf(deliveries, func(d storage.DeliveryKey) int64 { return d.Endpoint }))))
+	err = tx.Query(`SELECT key, tenant, partner FROM surehook.endpoints WHERE key = ANY($1::bigint[])`, []any{endpoints},
+		[]any{&key, &owner.Tenant, &owner.Partner}, func() { owners[key] = owner })
+	if err != nil {
+		return nil, err
+	}
+	origins := make([]storage.Origin, len(deliveries))
+	for i, d := range deliveries {
+		origins[i] = ofEvent[d.Event].At(owners[d.Endpoint].Tenant, owners[d.Endpoint].Partner)
+	}
+	return origins, nil
 }
 
 // NoteEnded notes for the delivery report that pending rows end without a request. It must precede
@@ -79,16 +96,15 @@ func NoteEnded(tx Tx, rows []storage.Delivery, code surehook.Code, letters bool)
 	if letters {
 		change.To = storage.EndingOf(code)
 	}
-	var first []int64
-	var replayed []storage.DeliveryKey
+	var first, replayed []storage.DeliveryKey
 	for _, d := range rows {
-		if d.FirstAttempt > 1 {
-			replayed = append(replayed, storage.DeliveryKey{Event: d.EventKey, Endpoint: d.EndpointKey})
+		if key := (storage.DeliveryKey{Event: d.EventKey, Endpoint: d.EndpointKey}); d.FirstAttempt > 1 {
+			replayed = append(replayed, key)
 		} else {
-			first = append(first, d.EventKey)
+			first = append(first, key)
 		}
 	}
-	more, err := eventsCountedAs(tx, replayed, storage.NotEnded)
+	more, err := countingAs(tx, replayed, storage.NotEnded)
 	if err != nil {
 		return err
 	}
@@ -101,11 +117,11 @@ func noteCanceled(tx Tx, rows []CanceledRow) error {
 	for i, r := range rows {
 		deliveries[i] = r.DeliveryKey
 	}
-	events, err := eventsCountedAs(tx, deliveries, storage.EndCanceled)
+	counted, err := countingAs(tx, deliveries, storage.EndCanceled)
 	if err != nil {
 		return err
 	}
-	return noteChange(tx, events, storage.EndChange{To: storage.EndCanceled})
+	return noteChange(tx, counted, storage.EndChange{To: storage.EndCanceled})
 }
 
 // WithdrawCancellations deletes the cancellations of some events at an endpoint, for a replay that names them.
@@ -118,7 +134,7 @@ func WithdrawCancellations(tx Tx, endpoint int64, events []int64) error {
 	if err != nil || canceled == nil {
 		return err
 	}
-	counted, err := eventsCountedAs(tx, canceled, storage.EndCanceled)
+	counted, err := countingAs(tx, canceled, storage.EndCanceled)
 	if err != nil {
 		return err
 	}
@@ -128,26 +144,26 @@ func WithdrawCancellations(tx Tx, endpoint int64, events []int64) error {
 	return noteChange(tx, counted, storage.EndChange{From: storage.EndCanceled})
 }
 
-// eventsCountedAs returns the event of each delivery that counts as an ending.
-func eventsCountedAs(tx Tx, deliveries []storage.DeliveryKey, want storage.Ending) (events []int64, err error) {
+// countingAs returns the deliveries that count as an ending.
+func countingAs(tx Tx, deliveries []storage.DeliveryKey, want storage.Ending) (matching []storage.DeliveryKey, err error) {
 	if len(deliveries) == 0 {
 		return nil, nil
 	}
 	endings, err := tx.CountedAs(deliveries)
 	for i, ending := range endings {
 		if ending == want {
-			events = append(events, deliveries[i].Event)
+			matching = append(matching, deliveries[i])
 		}
 	}
-	return events, err
+	return matching, err
 }
 
-// noteChange notes the same change for one delivery of each event in a list, which may have repeats.
-func noteChange(tx Tx, events []int64, change storage.EndChange) error {
-	if len(events) == 0 {
+// noteChange notes the same change for some deliveries.
+func noteChange(tx Tx, deliveries []storage.DeliveryKey, change storage.EndChange) error {
+	if len(deliveries) == 0 {
 		return nil
 	}
-	origins, err := scanOrigins(func(dest []any, visit func()) error {
+	origins, err := readOrigins(tx, deliveries, func(events []int64, dest []any, visit func()) error {
 		// The range lets PostgreSQL skip partitions.
 		return tx.Query(`SELECT `+originColumns+` FROM surehook.events e WHERE e.key = ANY($1::bigint[]) AND `+unindexed+`e.key BETWEEN $2 AND $3`,
 			[]any{events, slices.Min(events), slices.Max(events)}, dest, visit)
@@ -155,9 +171,9 @@ func noteChange(tx Tx, events []int64, change storage.EndChange) error {
 	if err != nil {
 		return err
 	}
-	changes := make([]storage.EndChange, 0, len(events))
-	for _, event := range events {
-		if change.Origin = origins[event]; change.Metered {
+	changes := make([]storage.EndChange, 0, len(origins))
+	for _, change.Origin = range origins {
+		if change.Metered {
 			changes = append(changes, change)
 		}
 	}
