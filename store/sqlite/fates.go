@@ -2,6 +2,7 @@ package sqlite
 
 import (
 	"context"
+	"strings"
 
 	"github.com/ncruces/go-sqlite3"
 
@@ -29,14 +30,14 @@ var deliveryGroups = []struct {
 // once: all of its deliveries in the low 32 bits, and the delivered ones above them.
 func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook.Viewer, most int) (map[int64]storage.DeliveryCounts, error) {
 	var q admin.Query
-	sql := `SELECT k.value`
+	columns := []string{`k.value`}
 	for _, g := range deliveryGroups {
 		q.Conds = `x.event_key = k.value` + g.condition
 		q.AmongVisible(of, `+x.endpoint_key`) // +: of the few that the event has
-		sql += `, (SELECT count(*) + (count(*) FILTER (WHERE ` + delivered + `) << 32)
-			FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM ` + g.table + ` x` + q.Where() + ` LIMIT ` + q.Arg(most+1) + `) d)`
+		columns = append(columns, `(SELECT count(*) + (count(*) FILTER (WHERE `+delivered+`) << 32)
+			FROM (SELECT DISTINCT x.event_key, x.endpoint_key FROM `+g.table+` x`+q.Where()+` LIMIT `+q.Arg(most+1)+`) d)`)
 	}
-	sql += ` FROM json_each(` + q.Arg(events) + `) k`
+	sql := `SELECT ` + strings.Join(columns, `, `) + ` FROM json_each(` + q.Arg(events) + `) k`
 	out := make(map[int64]storage.DeliveryCounts)
 	err := s.read(ctx, func(c *conn) error {
 		return c.each(dialect.Replace(sql), q.Args, func(st *sqlite3.Stmt) error {
