@@ -54,7 +54,7 @@ type reportModel struct {
 	deliveries map[ledgerKey]string
 
 	cursor   string
-	followed map[string]bool  // the IDs that /v1/attempts has returned
+	followed map[string]bool   // the IDs that /v1/attempts has returned
 	sent     map[ledgerKey]int // those among them that reached a receiver
 }
 
