@@ -10,6 +10,7 @@ import (
 	"github.com/oklog/ulid/v2"
 
 	"github.com/surehook/surehook"
+	"github.com/surehook/surehook/internal/core/storage"
 	"github.com/surehook/surehook/store/internal/row"
 )
 
@@ -107,12 +108,35 @@ type letter struct {
 	key, event, endpoint, pending int64
 	code                          surehook.Code
 	status, attempts              int
+	replayed                      bool
 }
 
-// insertLetters leaves out the deliveries that have succeeded before they were replayed.
+// withoutDelivered leaves out the deliveries that have succeeded before they were replayed.
+func (s *Store) withoutDelivered(ctx context.Context, tx pgx.Tx, dead []letter) ([]letter, error) {
+	var replayed []storage.DeliveryKey
+	for _, l := range dead {
+		if l.replayed {
+			replayed = append(replayed, storage.DeliveryKey{Event: l.event, Endpoint: l.endpoint})
+		}
+	}
+	if replayed == nil {
+		return dead, nil
+	}
+	endings, err := s.adminTx(ctx, tx).CountedAs(replayed)
+	if err != nil {
+		return nil, err
+	}
+	delivered := make(map[storage.DeliveryKey]bool)
+	for i, ending := range endings {
+		delivered[replayed[i]] = ending == storage.EndSucceeded
+	}
+	return slices.DeleteFunc(dead, func(l letter) bool { return delivered[storage.DeliveryKey{Event: l.event, Endpoint: l.endpoint}] }), nil
+}
+
 func (s *Store) insertLetters(ctx context.Context, tx pgx.Tx, dead []letter, now int64) error {
-	if len(dead) == 0 {
-		return nil
+	dead, err := s.withoutDelivered(ctx, tx, dead)
+	if err != nil || len(dead) == 0 {
+		return err
 	}
 	n := len(dead)
 	key, event, endpoint, pending := make([]int64, n), make([]int64, n), make([]int64, n), make([]int64, n)
@@ -121,9 +145,8 @@ func (s *Store) insertLetters(ctx context.Context, tx pgx.Tx, dead []letter, now
 		key[i], event[i], endpoint[i], pending[i] = l.key, l.event, l.endpoint, l.pending
 		code[i], status[i], attempts[i] = string(l.code), int32(l.status), int32(l.attempts)
 	}
-	_, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
+	_, err = tx.Exec(ctx, s.q(`INSERT INTO surehook.dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
 		SELECT *, $8::bigint FROM unnest($1::bigint[], $2::bigint[], $3::bigint[], $4::bigint[], $5::text[], $6::int[], $7::int[])
-			x(key, event_key, endpoint_key, pending_id, code, http_status, attempts)
-		WHERE NOT `+delivered+` ON CONFLICT DO NOTHING`), key, event, endpoint, pending, code, status, attempts, now)
+		ON CONFLICT DO NOTHING`), key, event, endpoint, pending, code, status, attempts, now)
 	return err
 }

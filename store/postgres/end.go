@@ -123,7 +123,7 @@ func (s *Store) endLetters(ctx context.Context, tx pgx.Tx, endpoint int64, rows 
 	for i, d := range rows {
 		attempts[i] = &surehook.Attempt{Key: keyOf(now, ids[2*i]), ID: newAttemptID(now), EventKey: d.EventKey, EndpointKey: endpoint,
 			Number: d.Attempt + 1, Status: surehook.AttemptDead, Code: code, CreatedAt: at(now), ResponseRecord: names[d.EventKey]}
-		dead[i] = letter{key: keyOf(now, ids[2*i+1]), event: d.EventKey, endpoint: endpoint, pending: d.ID, code: code, attempts: d.Attempt + 1}
+		dead[i] = letter{key: keyOf(now, ids[2*i+1]), event: d.EventKey, endpoint: endpoint, pending: d.ID, code: code, attempts: d.Attempt + 1, replayed: d.FirstAttempt > 1}
 	}
 	if _, err := s.insertAttempts(ctx, tx, attempts); err != nil {
 		return err

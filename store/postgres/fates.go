@@ -4,6 +4,7 @@ import (
 	"context"
 	"maps"
 	"slices"
+	"strconv"
 	"strings"
 
 	"github.com/surehook/surehook"
@@ -41,17 +42,13 @@ func (s *Store) CountDeliveries(ctx context.Context, events []int64, of surehook
 	return out, err
 }
 
-// delivered matches a row x whose delivery has succeeded.
-const delivered = `EXISTS (SELECT 1 FROM surehook.attempts WHERE event_key = ANY(ARRAY[x.event_key]) AND endpoint_key = x.endpoint_key
-	AND key >= x.event_key - ` + keyHour + ` AND ` + row.Delivers + ` ORDER BY event_key OFFSET 0)`
-
-// openGroups lists the tables of deliveries that have more than attempts. attempted spares most rows
-// the search for a success.
+// openGroups lists the tables of deliveries that have more than attempts. A row that does not
+// match replayed cannot have succeeded.
 var openGroups = []struct {
-	table, attempted string
-	latest           surehook.DeliveryStatus
+	table, replayed string
+	latest          surehook.DeliveryStatus
 }{
-	{`pending`, `x.attempt > 0`, surehook.Pending},
+	{`pending`, `x.first_attempt > 1`, surehook.Pending},
 	{`dead_letters`, `x.attempts > 1`, surehook.Dead},
 	{`cancellations`, `true`, surehook.DeliveryCanceled},
 }
@@ -62,16 +59,40 @@ func (t *historyTx) countOpen(events []int64, visible admin.Query, most int, out
 	q.Add(`x.event_key = k.key`)
 	rest := q.Where() + ` LIMIT ` + q.Arg(most)
 	var parts []string
-	for _, g := range openGroups {
-		parts = append(parts, `SELECT '`+string(g.latest)+`', count(*), count(*) FILTER (WHERE x.attempted AND `+delivered+`)
-			FROM (SELECT x.event_key, x.endpoint_key, `+g.attempted+` AS attempted FROM surehook.`+g.table+` x`+rest+`) x`)
+	for i, g := range openGroups {
+		parts = append(parts, `(SELECT `+strconv.Itoa(i)+`, x.endpoint_key, `+g.replayed+` FROM surehook.`+g.table+` x`+rest+`)`)
 	}
 	sql := `SELECT k.key, g.* FROM ` + eachKey(&q, events) + ` CROSS JOIN LATERAL (` + strings.Join(parts, ` UNION ALL `) + `) g`
-	var key int64
-	var g admin.DeliveryGroup
-	return t.Query(sql, q.Args, []any{&key, (*string)(&g.Latest), &g.All, &g.Delivered}, func() {
-		if g.All > 0 {
-			out[key] = append(out[key], g)
+	var d storage.DeliveryKey
+	var group int
+	var replayed bool
+	candidates := make(map[storage.DeliveryKey]int) // the group of each delivery that may have succeeded
+	err := t.Query(sql, q.Args, []any{&d.Event, &group, &d.Endpoint, &replayed}, func() {
+		if out[d.Event] == nil {
+			for _, g := range openGroups {
+				out[d.Event] = append(out[d.Event], admin.DeliveryGroup{Latest: g.latest})
+			}
+		}
+		out[d.Event][group].All++
+		if replayed {
+			candidates[d] = group
+		}
+	})
+	if err != nil || len(candidates) == 0 {
+		return err
+	}
+	successes := admin.Lookup{Table: "attempts", Columns: `x.event_key, x.endpoint_key`}
+	var endpoints []int64
+	for d := range candidates {
+		successes.Events = append(successes.Events, d.Event)
+		endpoints = append(endpoints, d.Endpoint)
+	}
+	successes.Events = slices.Compact(slices.Sorted(slices.Values(successes.Events)))
+	successes.Where.Add(`x.endpoint_key + 0 = ANY(?::bigint[]) AND x.`+row.Delivers, slices.Compact(slices.Sorted(slices.Values(endpoints))))
+	return t.QueryByEvent(successes, []any{&d.Event, &d.Endpoint}, func() {
+		if group, ok := candidates[d]; ok {
+			out[d.Event][group].Delivered++
+			delete(candidates, d)
 		}
 	})
 }

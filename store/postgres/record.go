@@ -219,7 +219,7 @@ func (s *Store) plan(ctx context.Context, tx pgx.Tx, r *round) error {
 				return err
 			}
 			r.dead = append(r.dead, letter{key: keyOf(r.now, ids[0]), event: d.EventKey, endpoint: d.EndpointKey, pending: d.ID, code: a.Code,
-				status: a.HTTPStatus, attempts: a.Number})
+				status: a.HTTPStatus, attempts: a.Number, replayed: d.FirstAttempt > 1})
 		case effects.DeleteDeadLetter:
 			r.mended[0], r.mended[1] = append(r.mended[0], d.EventKey), append(r.mended[1], d.EndpointKey)
 		}
@@ -248,7 +248,7 @@ func (s *Store) keep(ctx context.Context, tx pgx.Tx, r *round, health admin.Tall
 	if len(r.mended[0]) > 0 {
 		if _, err := tx.Exec(ctx, s.q(`DELETE FROM surehook.dead_letters WHERE ctid = ANY(ARRAY(
 			SELECT d.ctid FROM unnest($1::bigint[], $2::bigint[]) x(event_key, endpoint_key) CROSS JOIN LATERAL (SELECT ctid FROM surehook.dead_letters
-				WHERE event_key = ANY(ARRAY[x.event_key]) AND endpoint_key = x.endpoint_key ORDER BY event_key OFFSET 0) d))`), r.mended[0], r.mended[1]); err != nil {
+				WHERE event_key = ANY(ARRAY[x.event_key]) AND endpoint_key + 0 = x.endpoint_key ORDER BY event_key OFFSET 0) d))`), r.mended[0], r.mended[1]); err != nil {
 			return err
 		}
 	}

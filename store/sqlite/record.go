@@ -233,8 +233,8 @@ func finish(c *conn, d *storage.Delivery) (int64, error) {
 // bury adds a dead letter, unless the delivery has succeeded before it was replayed.
 func (s *Store) bury(c *conn, d *storage.Delivery, code surehook.Code, status, attempts int, now time.Time) error {
 	_, err := c.exec(`INSERT INTO dead_letters (key, event_key, endpoint_key, pending_id, code, http_status, attempts, created_at)
-		SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8 FROM (SELECT ?2 AS event_key, ?3 AS endpoint_key) d WHERE NOT `+delivered+` ON CONFLICT DO NOTHING`,
-		s.keys.take(1), d.EventKey, d.EndpointKey, d.ID, string(code), status, attempts, now)
+		SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8 FROM (SELECT ?2 AS event_key, ?3 AS endpoint_key) d WHERE NOT (?9 > 1 AND `+delivered+`) ON CONFLICT DO NOTHING`,
+		s.keys.take(1), d.EventKey, d.EndpointKey, d.ID, string(code), status, attempts, now, d.FirstAttempt)
 	return err
 }
 

@@ -44,8 +44,7 @@ type Activity interface {
 	EndpointActivity(ctx context.Context, v surehook.Viewer, endpoints []int64) (map[int64]EndpointActivity, error)
 	// TenantActivity describes those of some tenants that have endpoints. The caller checks that v may see them.
 	TenantActivity(ctx context.Context, v surehook.Viewer, tenants []string) (map[string]TenantActivity, error)
-	// PendingCauses examines up to most of each event's pending deliveries to the endpoints that v may see,
-	// without the replays of delivered events.
+	// PendingCauses examines up to most of each event's pending deliveries to the endpoints that v may see.
 	PendingCauses(ctx context.Context, v surehook.Viewer, events []int64, most int) (map[int64]PendingCauses, error)
 }
 

@@ -51,7 +51,7 @@ func (s *Service) fates(ctx context.Context, c *access.Principal, events []*sure
 func (s *Service) addPendingCauses(ctx context.Context, c *access.Principal, fates map[int64]*Fate) error {
 	var events []int64
 	for key, fate := range fates {
-		if fate.Pending.Any() {
+		if fate.Pending.Any() && !fate.Replaying.Any() { // the store would count the replays too
 			events = append(events, key)
 		}
 	}

@@ -194,7 +194,7 @@ func (m *model) checkNext(got storage.Claim, endpoint int64, now time.Time) {
 // bury ends a row with a dead attempt.
 func (m *model) bury(row *storage.Delivery, number int) {
 	d := m.at(where{row.EventKey, row.EndpointKey})
-	d.fail(row.ID)
+	d.fail(row, row.FirstAttempt)
 	d.attempts = append(d.attempts, attempt{number: number})
 }
 
@@ -250,7 +250,7 @@ func (m *model) apply(o storage.Outcome) (late int) {
 		}
 	case surehook.DecisionFail:
 		if a.late = !ours; ours {
-			d.fail(row.ID)
+			d.fail(row, o.Delivery.FirstAttempt)
 			m.unpark([]where{k}, 1)
 		}
 	}
@@ -421,11 +421,11 @@ func (d *delivery) delivered() bool {
 	return slices.ContainsFunc(d.attempts, func(a attempt) bool { return a.succeeded })
 }
 
-// fail ends a row. It leaves a dead letter unless the event has been delivered.
-func (d *delivery) fail(row int64) {
+// fail ends a row. It leaves a dead letter unless it was the replay of a delivered event.
+func (d *delivery) fail(row *storage.Delivery, firstAttempt int) {
 	d.row = nil
-	if !d.delivered() {
-		d.letter = row
+	if firstAttempt == 1 || !d.delivered() {
+		d.letter = row.ID
 	}
 }
 

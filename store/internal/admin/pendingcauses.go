@@ -10,8 +10,7 @@ import (
 
 func (x activity) PendingCauses(ctx context.Context, v surehook.Viewer, events []int64, most int) (map[int64]storage.PendingCauses, error) {
 	var deliveries Query
-	deliveries.Add(`x.event_key = e.key AND (x.replayed = 0 OR NOT EXISTS (
-		SELECT 1 FROM surehook.attempts WHERE event_key = x.event_key AND endpoint_key = x.endpoint_key AND ` + row.Delivers + `))`)
+	deliveries.Add(`x.event_key = e.key`)
 	deliveries.VisibleTo(v, `x.endpoint_key`)
 	// The inner e, which row.StateSQL names, is the endpoint. The outer one is the event.
 	examined := `(SELECT x.attempt >= x.first_attempt AS attempted,
