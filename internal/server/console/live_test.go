@@ -169,7 +169,7 @@ func TestBrowserOverviewFollowsAnOutageAndNewFailures(t *testing.T) {
 	store.down.Store(false)
 	s.hook(`{"url":"` + unusedURL + `","tenant_id":"acme"}`)
 	s.publish(`{"type":"a","tenant_id":"acme","data":1}`)
-	b.wait(`document.querySelector("#stale").hidden && document.querySelector('#numbers a[href$="failing"]').textContent === "1"`)
+	b.wait(`document.querySelector("#stale").hidden && document.querySelector('#numbers a[href$="degraded"]').textContent === "1"`)
 	b.wait(`document.querySelector("#attention")?.innerText.includes("Acme Ltd") && document.querySelector("#verdict a")`)
 
 	b.run(`window.link = document.querySelector("#verdict a"); link.focus(); htmx.trigger(document.body, "progress")`)
