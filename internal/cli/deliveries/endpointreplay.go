@@ -1,7 +1,6 @@
 package deliveries
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"net/http"
@@ -67,8 +66,8 @@ func (f *replayFlags) complete() (err error) {
 	f.in.Since = optionalTime(f.since)
 	f.in.Until = optionalTime(f.until)
 	f.in.AcceptedSince = optionalTime(f.accepted)
-	started := f.in.IDs != nil || f.in.Since != nil || f.in.AcceptedSince != nil
-	if !started && f.in.Until == nil && f.in.Status == "" {
+	selected := f.in.IDs != nil || f.in.Since != nil || f.in.AcceptedSince != nil
+	if !selected && f.in.Until == nil && f.in.Status == "" {
 		f.in.Status = undelivered
 	}
 	f.wait = f.wait || f.in.Status == undelivered && !f.in.Background
@@ -78,7 +77,7 @@ func (f *replayFlags) complete() (err error) {
 		return nil
 	case f.in.Enable:
 		return kit.Usage("--enable with a time range needs --status undelivered; for other replays, use surehook endpoints update --enable first")
-	case !started:
+	case !selected:
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}
 	return nil
@@ -96,10 +95,10 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return replayIDs(ctx, c, api, id, f.in)
 	}
 	q, err := api.Replay(ctx, id, f.in)
-	switch {
-	case err != nil && f.in.Status == undelivered && !f.in.Enable:
+	if err != nil && f.in.Status == undelivered && !f.in.Enable {
 		return explainDisabled(ctx, api, id, err)
-	case err != nil:
+	}
+	if err != nil {
 		return err
 	}
 	if w, err := api.Webhook(ctx, id); err == nil && w.Paused { // the key may lack the permission to read
@@ -115,60 +114,6 @@ func replay(ctx context.Context, c *kit.CLI, api *client.Client, id string, f re
 		return err
 	}
 	return failIfLeftOut(q.LeftOut)
-}
-
-// replayIDs replays any number of named events.
-func replayIDs(ctx context.Context, c *kit.CLI, api *client.Client, id string, in client.ReplayInput) error {
-	for _, event := range in.IDs {
-		hint := "choose one with surehook events replay " + shell.Arg(event) + " --endpoint " + shell.Arg(id) + " --tenant TENANT"
-		if err := RefuseSharedIDAt(ctx, api, id, event, hint); err != nil {
-			return err
-		}
-	}
-	var sum client.Queued
-	var skipped []client.SkippedEvent
-	status := func() string { return kit.Plural(sum.Queued, "delivery", "deliveries") + " queued" }
-	err := c.RunBulk(kit.Bulk{Status: status, Result: func() error { return showQueued(c, sum) }}, func(run *kit.BulkRun) error {
-		return run.InGroups(inSequence(ctx, api, id, in.IDs), kit.IDsPerRequest, func(ids []string) error {
-			group := in
-			group.IDs = ids
-			q, err := api.Replay(ctx, id, group)
-			if err != nil {
-				return err
-			}
-			sum.Queued += q.Queued
-			sum.InProgress += q.InProgress
-			sum.Warning = cmp.Or(sum.Warning, q.Warning)
-			sum.Waiting = q.Waiting
-			if q.Skipped != nil {
-				skipped = append(skipped, *q.Skipped...)
-				sum.Skipped = &skipped
-			}
-			return nil
-		})
-	})
-	if err == nil && skipped != nil {
-		return &kit.ExitError{Code: kit.ExitFailed, Err: kit.ErrSilent}
-	}
-	return err
-}
-
-// inSequence sorts the events for an ordered endpoint if they need several requests, because the
-// first request's events are sent before the next request. An event that cannot be read comes first.
-func inSequence(ctx context.Context, api *client.Client, endpoint string, ids []string) []string {
-	if len(ids) <= kit.IDsPerRequest {
-		return ids
-	}
-	w, err := api.Webhook(ctx, endpoint)
-	if err != nil || w.Ordering != "sequence" {
-		return ids
-	}
-	sequences := make(map[string]int64, len(ids))
-	for _, id := range ids {
-		ev, _ := api.TenantEvent(ctx, kit.Deref(w.TenantID), id) // the replay reports an unknown ID
-		sequences[id] = ev.Sequence
-	}
-	return slices.SortedStableFunc(slices.Values(ids), func(a, b string) int { return cmp.Compare(sequences[a], sequences[b]) })
 }
 
 // explainDisabled points to --enable if a replay was refused because the endpoint is disabled.
