@@ -96,7 +96,7 @@ type EventFilter struct {
 	Status   DeliveryStatus // events with a delivery in this status
 	Endpoint int64          // events with a delivery at this endpoint, and in Status
 	For      Viewer         // with Status: at an endpoint that it sees
-	Schedule ScheduleStatus // events that have this status now; Canceled includes those with a canceled delivery
+	Schedule ScheduleStatus // events that have this status now; Canceled includes those with a canceled delivery, and Scheduled leaves out those whose deliveries have ended
 }
 
 // DeliveryView is a delivery as the API shows it.

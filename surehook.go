@@ -166,8 +166,8 @@ type Endpoint struct {
 	Enabled     bool
 	Deleted     bool // a tombstone, kept while rows point at it
 	Managed     bool // created by surehook apply, which may prune it; never changes
-	// Recovering is set by the stores while a background replay puts older events into the
-	// endpoint's ordered queue. Nothing is sent until the replay ends.
+	// Recovering is set by the stores while a background replay queues the undelivered events of an
+	// endpoint that is ordered, or that the replay has enabled. Nothing is sent until the replay ends.
 	Recovering bool
 
 	DisabledReason string
@@ -302,6 +302,7 @@ const (
 	Degraded EndpointState = "degraded" // enabled, and the last attempt failed, but fewer than four in a row
 	Failing  EndpointState = "failing"  // enabled, and at least four attempts in a row failed
 	Paused   EndpointState = "paused"   // enabled, and nothing is sent
+	Held     EndpointState = "held"     // enabled, and nothing is sent while its tenant or partner is suspended
 	Disabled EndpointState = "disabled" // nothing is sent; events are queued only while a new URL awaits its test
 )
 

@@ -13,6 +13,7 @@ type Overview struct {
 		Degraded int64 `json:"degraded"` // enabled, and the last attempt failed, but fewer than four in a row
 		Failing  int64 `json:"failing"`  // enabled, and at least four attempts in a row failed
 		Paused   int64 `json:"paused"`   // enabled, and nothing is sent
+		Held     int64 `json:"held"`     // enabled, and its tenant or partner is suspended
 		Disabled int64 `json:"disabled"` // nothing is queued
 	} `json:"webhooks"`
 	Pending     int64 `json:"pending"`

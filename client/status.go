@@ -41,6 +41,7 @@ type DeliverySummary struct {
 		Degraded int64 `json:"degraded"`
 		Failing  int64 `json:"failing"`
 		Paused   int64 `json:"paused"`
+		Held     int64 `json:"held"` // its tenant or partner is suspended
 		Disabled int64 `json:"disabled"`
 	} `json:"webhooks"`
 	Pending     int64 `json:"pending"`

@@ -132,6 +132,7 @@ type Webhook struct {
 	Ordering            string            `json:"ordering"`
 	Enabled             bool              `json:"enabled"`
 	Paused              bool              `json:"paused"`
+	Held                bool              `json:"held,omitempty"` // its tenant or partner is suspended
 	DisabledReason      *string           `json:"disabled_reason"`
 	ConsecutiveFailures int               `json:"consecutive_failures"`
 	FirstFailureAt      *string           `json:"first_failure_at"`
@@ -210,7 +211,7 @@ type WebhookFilter struct {
 	TenantID, PartnerID string
 	Platform            bool
 	Enabled             string // "", "true" or "false"
-	State               string // "", "healthy", "degraded", "failing", "paused" or "disabled"
+	State               string // "", "healthy", "degraded", "failing", "paused", "held" or "disabled"
 	Search              string // part of the id, of the description, or of the URL before its query
 	EventType           string // those that subscribe to it
 	SessionID           string // those that feed its inbox

@@ -123,7 +123,7 @@ func visit(t testing.TB, store storage.Store, n, repeats int) time.Duration {
 		"/dead-letters?webhook_id=whk_0", "/events?webhook_id=whk_idle", "/events?webhook_id=whk_idle&status=succeeded", "/events?webhook_id=whk_idle&status=pending", "/events?webhook_id=whk_inbox", "/events?webhook_id=whk_inbox&status=pending", "/events?tenant_id=acme&type=nothing", "/tenants", "/tenants?search=nobody", "/tenants/acme", "/partners", "/keys", "/audit", "/system"))
 	for tenant, own := range map[string][]string{"acme": append(common("whk_1"), "/sessions/agent", "/endpoints/whk_inbox", "/sentinels/sen_watch", "/replays/rpl_1"), "quiet": common("whk_quiet")} {
 		t.Logf("the portal of %s", tenant)
-		p.measure(p.open("/portal/open", url.Values{"token": {link(t, h, tenant)}}), "/portal", append(own, newest(tenant)))
+		p.measure(p.open("/portal/open", url.Values{"token": {link(t, h, tenant)}}), "/portal", append(own, newest(tenant), "/report"))
 	}
 	return p.worst
 }
@@ -133,7 +133,7 @@ func common(hook string) []string {
 	hour := time.Now().UTC().Add(-time.Hour).Format("2006-01-02T15:04")
 	return []string{"/", "/chart", "/chart?window=hour", "/chart?window=week", "/endpoints", "/endpoints/" + hook, "/endpoints/" + hook + "/history", "/endpoints/" + hook + "?tab=history", "/endpoints/" + hook + "?tab=replay", "/chart?endpoint=" + hook, "/chart?window=week&endpoint=" + hook,
 		"/events", "/events?type=order.*", "/events?type=nothing.*", "/events?subject=nothing", "/events?type=nothing&status=succeeded", "/events?type=nothing.*&since=" + hour,
-		"/events?status=dead", "/events?status=pending", "/events?status=succeeded", "/events?webhook_id=" + hook,
+		"/endpoints?state=healthy", "/events?status=skipped", "/events?status=scheduled", "/events?status=dead", "/events?status=pending", "/events?status=succeeded", "/events?webhook_id=" + hook,
 		"/events?webhook_id=" + hook + "&status=pending", "/events?webhook_id=" + hook + "&status=succeeded", "/dead-letters", "/replays", "/event-types", "/event-types/order.paid", "/sentinels", "/sessions"}
 }
 

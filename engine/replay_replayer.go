@@ -367,7 +367,9 @@ func (rp *replayer) SendUndelivered(ctx context.Context, id string, req SendUnde
 	if err != nil {
 		return nil, err
 	}
-	if ep.Ordered { // it sends nothing until the older events have their places in the queue
+	// The hold gives older events their places in an ordered queue. It also keeps a backlog
+	// that is being resumed from leaving before the job has counted it.
+	if ep.Ordered || enable != nil {
 		r.Status = storage.ReplayUndeliveredThenResume
 	}
 	if err := rp.gate.Enter(); err != nil {

@@ -72,6 +72,17 @@ func (t *adminTx) CancelDeliveries(deliveries []storage.DeliveryKey) ([]admin.Ca
 	return rows, nil
 }
 
+// addCancellations records that deliveries which no node had claimed have ended as canceled.
+func (s *Store) addCancellations(ctx context.Context, tx pgx.Tx, endpoint int64, rows []storage.Delivery, now int64) error {
+	events := make([]int64, len(rows))
+	for i, d := range rows {
+		events[i] = d.EventKey
+	}
+	_, err := tx.Exec(ctx, s.q(`INSERT INTO surehook.cancellations (event_key, endpoint_key, canceled_at)
+		SELECT unnest($1::bigint[]), $2, $3 ON CONFLICT DO NOTHING`), events, endpoint, now)
+	return err
+}
+
 // AddAttempts implements admin.Tx.
 func (t *adminTx) AddAttempts(attempts []*surehook.Attempt) error {
 	if len(attempts) == 0 {

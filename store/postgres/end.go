@@ -34,7 +34,10 @@ func (s *Store) EndDeliveries(ctx context.Context, r storage.EndRequest) (storag
 		}
 		var err error
 		ended, err = admin.EndDue(s.adminTx(ctx, tx), r.Endpoint, before, r.Limit, func(rows []storage.Delivery, more int) error {
-			return s.end(ctx, tx, r.Endpoint, rows, r.Code, now, !r.Discard, more)
+			if err := s.end(ctx, tx, r.Endpoint, rows, r.Code, now, !r.Discard, more); err != nil || !r.Discard {
+				return err
+			}
+			return s.addCancellations(ctx, tx, r.Endpoint, rows, now)
 		})
 		return err
 	})

@@ -53,6 +53,16 @@ func (t *adminTx) CancelDeliveries(deliveries []storage.DeliveryKey) ([]admin.Ca
 	return rows, unpark(t.c, continuing, now, 1)
 }
 
+// addCancellations records that deliveries which no node had claimed have ended as canceled.
+func addCancellations(c *conn, rows []storage.Delivery, now time.Time) error {
+	for _, d := range rows {
+		if _, err := c.exec(`INSERT OR IGNORE INTO cancellations (event_key, endpoint_key, canceled_at) VALUES (?, ?, ?)`, d.EventKey, d.EndpointKey, now); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // AddAttempts implements admin.Tx.
 func (t *adminTx) AddAttempts(attempts []*surehook.Attempt) error {
 	for _, a := range attempts {

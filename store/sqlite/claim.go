@@ -236,7 +236,10 @@ func (s *Store) EndDeliveries(ctx context.Context, r storage.EndRequest) (storag
 		}
 		var err error
 		ended, err = admin.EndDue(s.adminTx(c), r.Endpoint, before, r.Limit, func(rows []storage.Delivery, more int) error {
-			return s.end(c, rows, r.Code, now, !r.Discard, more)
+			if err := s.end(c, rows, r.Code, now, !r.Discard, more); err != nil || !r.Discard {
+				return err
+			}
+			return addCancellations(c, rows, now)
 		})
 		return err
 	})

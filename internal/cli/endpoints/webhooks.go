@@ -204,6 +204,8 @@ func hookState(w client.Webhook) string {
 	switch {
 	case w.Enabled && w.Paused:
 		return "paused"
+	case w.Enabled && w.Held:
+		return "held"
 	case w.Enabled && w.ConsecutiveFailures+w.ExpressionFailures > 0:
 		return string(endpointstate.AfterFailures(w.ConsecutiveFailures + w.ExpressionFailures))
 	case w.Enabled:
@@ -244,12 +246,12 @@ func hookListCmd(c *kit.CLI) *cobra.Command {
 	cc.Flags().StringVar(&f.TenantID, "tenant", "", "filter by tenant")
 	cc.Flags().StringVar(&f.PartnerID, "partner", "", "filter by partner")
 	cc.Flags().BoolVar(&f.Platform, "platform", false, "list only platform endpoints")
-	cc.Flags().StringVar(&f.State, "state", "", "filter by state: healthy, degraded, failing, paused or disabled")
+	cc.Flags().StringVar(&f.State, "state", "", "filter by state: healthy, degraded, failing, paused, held or disabled")
 	cc.Flags().StringVar(&f.EventType, "type", "", "list only endpoints that subscribe to this event type")
 	cc.Flags().StringVar(&f.Search, "search", "", "search IDs, descriptions and URLs")
 	cc.Flags().BoolVar(&enabled, "enabled", false, "list only enabled endpoints")
 	cc.Flags().BoolVar(&disabled, "disabled", false, "list only disabled endpoints")
-	kit.Offer(cc, "state", "healthy", "degraded", "failing", "paused", "disabled")
+	kit.Offer(cc, "state", "healthy", "degraded", "failing", "paused", "held", "disabled")
 	cc.MarkFlagsMutuallyExclusive("enabled", "disabled", "state")
 	kit.LimitFlag(cc, &limit, 0)
 	return cc

@@ -286,6 +286,9 @@ func erasedWord(erased bool) string {
 
 // outcome returns the cell with an event's schedule, or else the results of its deliveries.
 func outcome(c *kit.CLI, e client.Event) kit.Cell {
+	if f := e.Deliveries; e.Status == "scheduled" && f != nil && f.Pending == 0 && f.Dead+f.Canceled > 0 {
+		e.Status = "" // nothing is left to send at its time
+	}
 	cell := kit.Optional(cmp.Or(scheduleSummary(e), fate(c, e.Deliveries)))
 	if e.Status == "scheduled" {
 		cell.Brief = "scheduled, " + kit.Stamp(&e.DeliverAt).Brief

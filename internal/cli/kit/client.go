@@ -148,7 +148,7 @@ func State(s string) Cell {
 		return Cell{Text: s, Colour: Green}
 	case "dead", "failed", "failing", "revoked", "error":
 		return Cell{Text: s, Colour: Red}
-	case "pending", "degraded", "running", "cancelled", "paused", "orphaned":
+	case "pending", "degraded", "running", "cancelled", "paused", "held", "orphaned":
 		return Cell{Text: s, Colour: Yellow}
 	}
 	if strings.HasPrefix(s, "disabled") {

@@ -85,6 +85,7 @@ func endpoints(d *client.DeliverySummary) string {
 	add(d.Webhooks.Degraded, "degraded")
 	add(d.Webhooks.Failing, "failing")
 	add(d.Webhooks.Paused, "paused")
+	add(d.Webhooks.Held, "held")
 	add(d.Webhooks.Disabled, "disabled")
 	add(d.Webhooks.Unproven, "with no deliveries yet")
 	return cmp.Or(strings.Join(parts, ", "), "none yet")

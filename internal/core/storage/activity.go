@@ -50,7 +50,7 @@ type Activity interface {
 
 // EndpointCounts counts endpoints by their state, without sentinels, and the deliveries of both.
 type EndpointCounts struct {
-	Healthy, Degraded, Failing, Paused, Disabled int64
+	Healthy, Degraded, Failing, Paused, Held, Disabled int64
 	// Unproven counts the endpoints among Healthy that have never had a successful attempt. An inbox is never unproven.
 	Unproven int64
 
@@ -75,7 +75,7 @@ func (a EndpointActivity) Unreliable() bool {
 type TenantActivity struct {
 	Endpoints int
 	// An endpoint is in one of these counts at most. The others are healthy.
-	Disabled, Paused, Failing, Degraded, Unproven, Unreliable int
+	Disabled, Paused, Held, Failing, Degraded, Unproven, Unreliable int
 
 	Pending count.Count
 	More    bool // MaxTenantEndpoints was reached, so each count is a lower bound

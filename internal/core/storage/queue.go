@@ -102,7 +102,7 @@ type EndRequest struct {
 	Code     surehook.Code // of the dead letters
 	// DueOnly selects only the deliveries that are due, and those behind them in their sequences.
 	DueOnly bool
-	// Discard deletes the deliveries without dead letters, as for a deleted endpoint.
+	// Discard ends the deliveries as canceled, without dead letters, as for a deleted endpoint.
 	Discard    bool
 	Limit      int
 	CountTypes bool // set Ended.ByType, which takes another query

@@ -155,8 +155,9 @@ func TestAnEmptyListOfFailedDeliveriesShowsThoseBeingRetried(t *testing.T) {
 
 		portal := s.portal("acme", "read")
 		p := portal.get("/portal/dead-letters")
-		portal.sees(p, http.StatusOK, "Deliveries are failing", "HTTP 502", `/events?status=pending"`)
+		portal.sees(p, http.StatusOK, "The latest attempt failed", "HTTP 502", `/events?status=pending"`)
 		portal.lacks(p, "No failed deliveries")
+		portal.sees(portal.get("/portal/endpoints/"+hook), http.StatusOK, "The latest attempt failed")
 		portal.sees(portal.get("/portal/events?status=pending"), http.StatusOK, event)
 		other := s.portal("globex", "read")
 		other.sees(other.get("/portal/dead-letters"), http.StatusOK, "No failed deliveries")

@@ -77,6 +77,10 @@ func TestAnEventsPageStartsWithItsOutcome(t *testing.T) {
 	later := s.now().Add(time.Hour).Format(time.RFC3339)
 	scheduled := s.publish(`{"type":"order.paid","tenant_id":"delivered","data":1,"deliver_at":"` + later + `"}`)
 	b.seesOutcome("/console/events/"+scheduled, "Scheduled: first attempt")
+	b.sees(b.get("/console/events"), http.StatusOK, "badge scheduled")
+	s.rest("POST", "/v1/erasures", `{"ids":["`+scheduled+`"]}`)
+	b.seesOutcome("/console/events/"+scheduled, "Not delivered")
+	b.lacks(b.get("/console/events"), "badge scheduled")
 }
 
 func TestAMixedOutcomePutsTheTroubleFirst(t *testing.T) {

@@ -45,6 +45,9 @@ func TestATenantIsSuspendedAndOffboardedInTheConsole(t *testing.T) {
 	list := b.get("/console/endpoints")
 	b.sees(list, 200, ">on hold<")
 	b.lacks(list, "no deliveries yet")
+	b.sees(b.get("/console/endpoints?state=held"), 200, endpoint)
+	b.sees(b.get("/console/"), 200, "/endpoints?state=held")
+	b.sees(b.get("/console/tenants"), 200, "1 on hold")
 	b.post("/console/tenants/acme", "status", "active")
 	portal.sees(portal.get("/portal/endpoints"), 200)
 

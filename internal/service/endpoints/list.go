@@ -20,7 +20,7 @@ type ListWebhooksRequest struct {
 	PartnerID string `query:"partner_id" doc:"Only results for this partner."`
 	Scope     string `query:"scope" enum:"platform" doc:"Set to platform to list only endpoints without a tenant or partner."`
 	Enabled   string `query:"enabled" enum:"true,false" doc:"Only enabled or only disabled endpoints."`
-	State     string `query:"state" enum:"healthy,degraded,failing,paused,disabled" doc:"Only endpoints in this state. An enabled endpoint is degraded if its latest attempt failed, and failing after four failures in a row."`
+	State     string `query:"state" enum:"healthy,degraded,failing,paused,held,disabled" doc:"Only endpoints in this state. An enabled endpoint is degraded if its latest attempt failed, and failing after four failures in a row. It is held while its tenant or partner is suspended."`
 	Search    string `query:"search" maxLength:"200" doc:"Text to find in the ID, uid, description or URL, excluding the query string. Ignores ASCII case."`
 	EventType string `query:"event_type" maxLength:"200" doc:"Only endpoints whose event_types match this type, by its name or by a wildcard."`
 	SessionID string `query:"session_id" maxLength:"200" doc:"Only endpoints that deliver to this session. The session is looked up in tenant_id, partner_id or the API key's scope."`

@@ -172,7 +172,7 @@ type WebhookView struct {
 	DeliverySettings
 	UID     string `json:"uid,omitempty" doc:"Your own name for the endpoint."`
 	Managed bool   `json:"managed,omitempty" doc:"Whether surehook apply created the endpoint, and may prune it."`
-	Held    bool   `json:"-"` // its tenant or partner is suspended
+	Held    bool   `json:"held,omitempty" doc:"Whether the endpoint's tenant or partner is suspended, so that its deliveries wait."`
 	CredentialsView
 }
 

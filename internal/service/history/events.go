@@ -80,7 +80,7 @@ type ListEventsRequest struct {
 	Since     time.Time `query:"since" doc:"Only events accepted at or after this time."`
 	Until     time.Time `query:"until" doc:"Only events accepted before this time."`
 	WebhookID string    `query:"webhook_id" doc:"Only events with a delivery to this endpoint."`
-	Status    string    `query:"status" enum:"pending,succeeded,dead,skipped,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. pending and canceled also match the replay of a delivered event. skipped selects the events that such an endpoint missed while it was disabled. scheduled selects by the event's own status, and canceled by either."`
+	Status    string    `query:"status" enum:"pending,succeeded,dead,skipped,scheduled,canceled" doc:"Only events with a delivery in this status, to webhook_id or to any endpoint visible to the API key. pending and canceled also match the replay of a delivered event. skipped selects the events that such an endpoint missed while it was disabled. scheduled selects by the event's own status, unless all of its deliveries have ended. canceled selects by either status."`
 	Search    string    `query:"search" maxLength:"200" doc:"Only events with this text in their data, owner or identity, in any letter case. Erased data and expired Svix payloads do not match."`
 
 	// Excerpts sets each event's Match in a search, from data that the caller may read.

@@ -89,11 +89,14 @@ type ReplayView struct {
 }
 
 func viewReplay(r *surehook.Replay) ReplayView {
-	status := r.Status
+	status, since := r.Status, r.Since
 	if storage.SendsUndelivered(status) {
 		status = storage.ReplayUndelivered
+		if since.After(r.Until) { // the job has no start of its own, and the endpoint is newer than its end
+			since = r.Until
+		}
 	}
-	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: apitypes.Timestamp(r.Since), Until: apitypes.Timestamp(r.Until), Status: apitypes.NullString(status), State: string(r.State),
+	return ReplayView{ID: r.ID, WebhookID: r.EndpointID, Since: apitypes.Timestamp(since), Until: apitypes.Timestamp(r.Until), Status: apitypes.NullString(status), State: string(r.State),
 		Scanned: r.Scanned, Queued: r.Queued, LeftOut: r.LeftOut, Total: r.Total, Error: apitypes.NullString(r.Error), CreatedAt: apitypes.Timestamp(r.CreatedAt), UpdatedAt: apitypes.Timestamp(r.UpdatedAt)}
 }
 

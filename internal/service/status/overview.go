@@ -23,6 +23,7 @@ type EndpointCounts struct {
 	Degraded int64 `json:"degraded" doc:"Enabled endpoints whose latest attempt failed, but that are not failing yet."`
 	Failing  int64 `json:"failing" doc:"Enabled endpoints with four or more failures in a row."`
 	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
+	Held     int64 `json:"held" doc:"Enabled endpoints that are not paused, and whose tenant or partner is suspended."`
 	Disabled int64 `json:"disabled"`
 }
 
@@ -49,7 +50,7 @@ func (s *Service) GetOverview(ctx context.Context, c *access.Principal, in GetOv
 	if err != nil {
 		return nil, err
 	}
-	webhooks := EndpointCounts{Healthy: st.Healthy, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	webhooks := EndpointCounts{Healthy: st.Healthy, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Held: st.Held, Disabled: st.Disabled}
 	return &Overview{Webhooks: webhooks, States: endpointStates(st), Pending: st.Pending, DeadLetters: st.DeadLetters}, nil
 }
 

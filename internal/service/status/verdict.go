@@ -55,11 +55,12 @@ type EndpointStates struct {
 	Degraded int64 `json:"degraded" doc:"Enabled endpoints whose latest attempt failed, but that are not failing yet."`
 	Failing  int64 `json:"failing" doc:"Enabled endpoints with four or more failures in a row."`
 	Paused   int64 `json:"paused" doc:"Enabled endpoints that are paused."`
+	Held     int64 `json:"held" doc:"Enabled endpoints that are not paused, and whose tenant or partner is suspended."`
 	Disabled int64 `json:"disabled" doc:"Disabled endpoints."`
 }
 
 func endpointStates(st storage.EndpointCounts) EndpointStates {
-	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Disabled: st.Disabled}
+	return EndpointStates{Healthy: st.Healthy - st.Unproven, Unproven: st.Unproven, Degraded: st.Degraded, Failing: st.Failing, Paused: st.Paused, Held: st.Held, Disabled: st.Disabled}
 }
 
 // GetStatusRequest is the input of GetStatus.

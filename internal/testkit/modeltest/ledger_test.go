@@ -62,6 +62,7 @@ func TestStatusesAndCountsEqualTheReceiversLedger(t *testing.T) {
 					}
 					l.compare()
 				}
+				l.deleteWithBacklog()
 				l.outage(noticeLimit + 1 - int(seed%3))
 			})
 		})
@@ -196,8 +197,11 @@ func (l *ledger) replayOne(t *target) {
 func (l *ledger) recover(t *target) {
 	l.note("recover endpoint %d", t.number)
 	want := map[string]int64{}
+	var queued int64
 	for e, status := range l.statuses(t) {
 		switch {
+		case t.runs[e] == "pending":
+			queued++
 		case status != "dead" && status != stateSkipped:
 		case !t.subscribes(e):
 			want["not_subscribed"]++
@@ -205,6 +209,7 @@ func (l *ledger) recover(t *target) {
 			want["filtered"]++
 		default:
 			t.runs[e] = "pending"
+			queued++
 		}
 	}
 	id := l.admin.call("POST", t.path()+"/replay", `{"status":"undelivered","enable":true}`).Get("replay.id").Str
@@ -212,6 +217,9 @@ func (l *ledger) recover(t *target) {
 	t.paused = false
 	l.settle()
 	job := l.admin.call("GET", "/v1/replays/"+id, "")
+	if got := job.Get("queued").Int(); got != queued {
+		l.t.Errorf("the recovery of endpoint %d queued %d deliveries, want %d", t.number, got, queued)
+	}
 	for _, reason := range []string{"not_subscribed", "filtered", "event_unavailable"} {
 		if got := job.Get("left_out." + reason).Int(); got != want[reason] {
 			l.t.Errorf("the recovery of endpoint %d left out %d as %s, want %d", t.number, got, reason, want[reason])
@@ -231,16 +239,28 @@ func (l *ledger) cancel(t *target) {
 
 // replace deletes an endpoint, whose deliveries remain, and creates another.
 func (l *ledger) replace(t *target) {
-	l.cancel(t)
 	l.note("replace endpoint %d", t.number)
 	l.admin.call("DELETE", t.path(), "")
 	t.deleted = true
 	for e, status := range t.runs {
-		if status == stateSkipped {
+		switch status {
+		case stateSkipped:
 			delete(t.runs, e)
+		case "pending":
+			t.runs[e] = "canceled"
 		}
 	}
 	l.addTarget()
+}
+
+// deleteWithBacklog deletes an endpoint that has pending deliveries.
+func (l *ledger) deleteWithBacklog() {
+	t := l.addTarget()
+	l.setState(t, false, true)
+	l.publish(3, "a.b", true)
+	l.replace(t)
+	l.drain()
+	l.compare()
 }
 
 // outage leaves n failed deliveries and a few skipped events at a new endpoint, and recovers them.

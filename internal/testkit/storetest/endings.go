@@ -154,6 +154,8 @@ func endingsWithoutRequests(e *env) {
 	of(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: disabled.Key, Code: surehook.EndpointDisabled, Limit: 9})).in(e)
 	of(e.s.EndDeliveries(e.ctx, storage.EndRequest{Endpoint: deleted.Key, Discard: true, Limit: 9})).in(e)
 	w.are("after disabling and deleting", storage.Report{Failed: 1, Canceled: 1})
+	canceled := of(e.s.ListDeliveries(e.ctx, surehook.DeliveryFilter{Endpoint: deleted.Key, Status: surehook.DeliveryCanceled}, surehook.Page{Limit: 9})).in(e)
+	e.same("the deleted endpoint's canceled deliveries", len(canceled), 1)
 
 	e.erase(storage.Erasure{Keys: []int64{e.acmeDelivery(false, held).EventKey}}, 9)
 	w.are("after an erasure", storage.Report{Failed: 1, Canceled: 1, Expired: 1})

@@ -60,6 +60,7 @@ type delivery struct {
 	order    string            // the owner in whose sequence the row is; "": in none
 	parked   bool              // it waits for others of its sequence, due at no time
 	letter   int64             // id of the row that became a dead letter; 0: none
+	canceled bool              // the row was discarded, and no replay has followed
 	attempts []attempt
 }
 
@@ -278,6 +279,7 @@ func (m *model) replay(rt *rapid.T) {
 			number = max(number, a.number)
 		}
 		d.letter = 0
+		d.canceled = false
 		m.put(&storage.Delivery{ID: unknown, EventKey: k.event, EndpointKey: k.endpoint, Attempt: number, FirstAttempt: number + 1, Due: now}, ep)
 	case d.row.Epoch == 0:
 		keptItsPlace := !d.parked && d.row.Due.Before(now) && m.storedDue(k).Equal(d.row.Due) // optional for a store
@@ -319,7 +321,9 @@ func (m *model) end(rt *rapid.T) {
 			if letters {
 				m.bury(row, row.Attempt+1)
 			} else {
-				m.at(where{row.EventKey, row.EndpointKey}).row = nil
+				d := m.at(where{row.EventKey, row.EndpointKey})
+				d.row = nil
+				d.canceled = true
 			}
 		}
 		m.unpark(freed, limit-want)
@@ -397,8 +401,8 @@ func (e *env) letterCount(eps []*surehook.Endpoint) int {
 func (m *model) checkAll() {
 	for _, k := range m.order {
 		d := m.ds[k]
-		if d.row == nil && d.letter == 0 && len(d.attempts) == 0 {
-			continue // ended without a trace, or asked about only
+		if d.row == nil && d.letter == 0 && !d.canceled && len(d.attempts) == 0 {
+			continue // the event never had this delivery
 		}
 		v := m.env.view(storage.Delivery{EventKey: k.event, EndpointKey: k.endpoint})
 		m.env.same("status", v.Status, d.status())
@@ -435,6 +439,8 @@ func (d *delivery) status() surehook.DeliveryStatus {
 		return surehook.Succeeded
 	case d.row != nil:
 		return surehook.Pending
+	case d.canceled:
+		return surehook.DeliveryCanceled
 	}
 	return surehook.Dead
 }

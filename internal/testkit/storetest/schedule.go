@@ -8,12 +8,13 @@ import (
 )
 
 var scheduleTests = map[string]func(*env){
-	"Schedule/an event can be canceled until it is due":          cancelScheduled,
-	"Schedule/an inbox gets an event when it is due":             scheduledArrivals,
-	"Cancellations/replace pending deliveries":                   cancelDeliveries,
-	"Priority/is limited for each endpoint":                      priorityRetries,
-	"Backlog/finds the oldest unsent delivery":                   oldestUnsent,
-	"DueTimes/a retry from a clock that was ahead is moved back": clampDueTimes,
+	"Schedule/an event can be canceled until it is due":           cancelScheduled,
+	"Schedule/an event whose deliveries have ended is not listed": scheduledButEnded,
+	"Schedule/an inbox gets an event when it is due":              scheduledArrivals,
+	"Cancellations/replace pending deliveries":                    cancelDeliveries,
+	"Priority/is limited for each endpoint":                       priorityRetries,
+	"Backlog/finds the oldest unsent delivery":                    oldestUnsent,
+	"DueTimes/a retry from a clock that was ahead is moved back":  clampDueTimes,
 }
 
 func (e *env) scheduled(ep *surehook.Endpoint, delay time.Duration) *surehook.Event {
@@ -38,6 +39,18 @@ func cancelScheduled(e *env) {
 
 	times := of(e.s.ScheduledTimes(e.ctx, []int64{plain, canceled.Key, due.Key})).in(e)
 	e.same("the times", []any{len(times), times[canceled.Key].CanceledAt, times[due.Key].DeliverAt}, []any{2, at, due.DeliverAt})
+}
+
+func scheduledButEnded(e *env) {
+	ep := e.endpoint()
+	waiting, canceled, erased := e.scheduled(ep, time.Hour), e.scheduled(ep, time.Hour), e.scheduled(ep, time.Hour)
+	of(e.s.CancelDeliveries(e.ctx, []storage.CancelTarget{{DeliveryKey: storage.DeliveryKey{Event: canceled.Key, Endpoint: ep.Key}}}, nil)).in(e)
+	e.erase(storage.Erasure{Keys: []int64{erased.Key}}, 9)
+	var listed []string
+	for _, ev := range of(e.s.ListEvents(e.ctx, surehook.EventFilter{Schedule: surehook.Scheduled}, surehook.Page{Limit: 9})).in(e) {
+		listed = append(listed, ev.ID)
+	}
+	e.same("the scheduled events", listed, []string{waiting.ID})
 }
 
 func scheduledArrivals(e *env) {

@@ -140,6 +140,12 @@ func standing(e *env) {
 		e.ok(err)
 		e.same("standing of "+of.Tenant+of.Partner, got, want)
 	}
+
+	e.ok(e.s.PutPartner(e.ctx, &surehook.Partner{ID: "p", Suspended: true}, false, nil))
+	e.ok(e.s.PutTenant(e.ctx, &surehook.Tenant{ID: "t2", Partner: "q", Suspended: new(true)}, nil))
+	e.same("the counts during suspensions", of(e.s.CountEndpoints(e.ctx, surehook.Viewer{})).in(e),
+		storage.EndpointCounts{Healthy: 1, Held: 3, Paused: 1, Disabled: 1, Pending: 2, DeadLetters: 1})
+	e.same("the held endpoints", len(of(e.s.ListEndpoints(e.ctx, surehook.EndpointFilter{State: surehook.Held}, surehook.Page{Limit: 9})).in(e)), 3)
 }
 
 func statsOfAll(e *env) {

@@ -33,12 +33,12 @@ func (x activity) CountEndpoints(ctx context.Context, v surehook.Viewer) (out st
 		var all int64
 		err = tx.Query(`SELECT count(*), count(*) FILTER (WHERE `+row.HasFailuresSQL+` AND `+row.StateSQL+` = 'failing'),
 			count(*) FILTER (WHERE `+row.HasFailuresSQL+` AND `+row.StateSQL+` = 'degraded'),
-			count(*) FILTER (WHERE `+row.StateSQL+` = 'paused'), count(*) FILTER (WHERE NOT e.enabled),
+			count(*) FILTER (WHERE `+row.StateSQL+` = 'paused'), count(*) FILTER (WHERE `+row.StateSQL+` = 'held'), count(*) FILTER (WHERE NOT e.enabled),
 			count(*) FILTER (WHERE `+unprovenSQL+` AND `+row.StateSQL+` = 'healthy'),
 			(SELECT count(*) FROM surehook.pending`+ofPending+`), (SELECT count(*) FROM surehook.dead_letters`+ofDead+`)
 			FROM surehook.endpoints e WHERE e.deleted = false`+ofEndpoints+` AND NOT EXISTS (SELECT 1 FROM surehook.sentinels n WHERE n.endpoint_key = e.key)`,
-			args, []any{&all, &out.Failing, &out.Degraded, &out.Paused, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
-		out.Healthy = all - out.Failing - out.Degraded - out.Paused - out.Disabled
+			args, []any{&all, &out.Failing, &out.Degraded, &out.Paused, &out.Held, &out.Disabled, &out.Unproven, &out.Pending, &out.DeadLetters}, func() {})
+		out.Healthy = all - out.Failing - out.Degraded - out.Paused - out.Held - out.Disabled
 		return err
 	})
 	if err != nil {

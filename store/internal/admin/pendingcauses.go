@@ -20,7 +20,7 @@ func (x activity) PendingCauses(ctx context.Context, v surehook.Viewer, events [
 		return `, (SELECT count(*) FROM ` + examined + ` WHERE ` + condition + `)`
 	}
 	l := Lookup{Table: "events", Events: events, Where: Query{Args: deliveries.Args}}
-	l.Columns = `e.key` + count(`state = 'paused'`) + count(`attempted AND state NOT IN ('paused', 'disabled')`) + count(`NOT attempted AND state IN ('degraded', 'failing')`)
+	l.Columns = `e.key` + count(`state = 'paused'`) + count(`attempted AND state NOT IN ('paused', 'held', 'disabled')`) + count(`NOT attempted AND state IN ('degraded', 'failing')`)
 	return readHistory(ctx, x.db, func(tx HistoryTx) (map[int64]storage.PendingCauses, error) {
 		out := make(map[int64]storage.PendingCauses, len(events))
 		var key int64

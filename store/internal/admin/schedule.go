@@ -98,11 +98,18 @@ func (s schedule) Arrivals(ctx context.Context, endpoint int64, after, until tim
 	return rows, err
 }
 
-// inSchedule selects events e by a filter's Schedule. An empty status selects all.
+// hasRowIn holds for an event e that has a row in a table of deliveries.
+func hasRowIn(table string) string {
+	return `EXISTS (SELECT 1 FROM surehook.` + table + ` y WHERE y.event_key = e.key OFFSET 0)`
+}
+
+// inSchedule selects events e by a filter's Schedule. An empty status selects all. An event
+// whose deliveries have all ended before its time is not among the scheduled ones.
 func (q *Query) inSchedule(f surehook.EventFilter) {
 	switch f.Schedule {
 	case surehook.Scheduled:
-		q.Add(`e.canceled_at = 0 AND e.deliver_at > (SELECT surehook.clock())`)
+		q.Add(`e.canceled_at = 0 AND e.deliver_at > (SELECT surehook.clock()) AND (` + hasRowIn(`pending`) +
+			` OR NOT (` + hasRowIn(`cancellations`) + ` OR ` + hasRowIn(`dead_letters`) + `))`)
 	case surehook.Canceled:
 		q.canceledAmong(f.For, f.Endpoint)
 	}

@@ -46,12 +46,13 @@ func (r routing) SkippedWhileDisabled(ctx context.Context, q storage.SkipQuery) 
 	})
 }
 
-// skippedAt returns the keys of the events that one endpoint skipped.
+// skippedAt returns the keys of the events that one endpoint skipped. Like the endpoint's own
+// count, it leaves out erased and canceled events, which can never be sent.
 func skippedAt(tx HistoryTx, q storage.SkipQuery, e *surehook.Endpoint, periods []storage.Period, history storage.SubscriptionHistory) ([]int64, error) {
 	var keys []int64
 	for _, ev := range q.Events {
 		inPeriod := slices.ContainsFunc(periods, func(p storage.Period) bool { return p.Contains(ev.Key) })
-		if inPeriod && q.Subscribed(history.At(e, ev.Key), ev) {
+		if inPeriod && !ev.Erased && ev.CanceledAt.IsZero() && q.Subscribed(history.At(e, ev.Key), ev) {
 			keys = append(keys, ev.Key)
 		}
 	}

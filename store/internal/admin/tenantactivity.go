@@ -47,6 +47,8 @@ func (x activity) TenantActivity(ctx context.Context, v surehook.Viewer, tenants
 				t.Disabled++
 			case state == surehook.Paused:
 				t.Paused++
+			case state == surehook.Held:
+				t.Held++
 			case state == surehook.Failing:
 				t.Failing++
 			case state == surehook.Degraded:

@@ -27,7 +27,7 @@ const (
 	Paused            // by a person
 	NoProfile         // its custom profile is missing
 	Damaged           // some of its stored settings cannot be decoded
-	Recovering        // a background replay is putting older events into its ordered queue
+	Recovering        // a background replay holds it while queuing its undelivered events
 )
 
 // Facts are the inputs of Decide.

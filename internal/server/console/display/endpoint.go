@@ -94,6 +94,14 @@ func (e Endpoint) State() string {
 // HasErrors reports whether the endpoint is degraded or failing.
 func (e Endpoint) HasErrors() bool { return e.State() == "degraded" || e.State() == "failing" }
 
+// ErrorHeading is the heading of a notice about an endpoint that has errors.
+func (e Endpoint) ErrorHeading() string {
+	if e.State() == "failing" {
+		return "Deliveries are failing"
+	}
+	return "The latest attempt failed"
+}
+
 // Failures counts the failed requests and expressions since the last success.
 func (e Endpoint) Failures() int64 { return int64(e.ConsecutiveFailures + e.ExpressionFailures) }
 

@@ -75,6 +75,12 @@ type Event history.EventView
 // Fate counts the deliveries of a listed event by status.
 func (e Event) Fate() history.Fate { return format.ValueOrZero(e.Deliveries) }
 
+// EndedEarly reports that the deliveries of a listed, scheduled event were all canceled or have failed before its time.
+func (e Event) EndedEarly() bool {
+	fate := e.Fate()
+	return e.Status == "scheduled" && !fate.Pending.Any() && fate.Dead.Plus(fate.Canceled).Any()
+}
+
 // PendingCounts is storage.PendingCauses for a page, with the deliveries that have no particular cause.
 type PendingCounts struct{ Retrying, Paused, BehindFailures, Other count.Count }
 

@@ -83,8 +83,8 @@ func (p Page) Trouble() string {
 		return "Paused"
 	case p.Lane.Held || p.Endpoint.ProfileMissing():
 		return "On hold"
-	case p.Tab == "overview" && p.Endpoint.Failures() > 0:
-		return "Deliveries are failing"
+	case p.Tab == "overview" && p.Endpoint.HasErrors():
+		return p.Endpoint.ErrorHeading()
 	case p.Tab == "overview" && len(p.Endpoint.Warnings) > 0:
 		return "Needs attention"
 	}

@@ -72,9 +72,13 @@ func (p page) Trouble() []delivery {
 // MoreTrouble counts the other deliveries that have not succeeded.
 func (p page) MoreTrouble() int { return len(p.undelivered()) - len(p.Trouble()) }
 
-// AllCanceled reports that the event has only canceled deliveries.
-func (p page) AllCanceled() bool {
-	return !p.More && !slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.Status != "canceled" })
+// Schedule is the event's own status, or "" if all of its deliveries have ended before its time.
+func (p page) Schedule() string {
+	pending := p.More || slices.ContainsFunc(p.Deliveries, func(d delivery) bool { return d.Status == "pending" })
+	if p.Event.Status == "scheduled" && len(p.Deliveries) > 0 && !pending {
+		return ""
+	}
+	return p.Event.Status
 }
 
 // Delivered counts the deliveries that have succeeded.
@@ -97,7 +101,7 @@ func (p page) Recipients() int { return len(p.Deliveries) + p.Skipped() }
 // Tone is the class of the outcome's card.
 func (p page) Tone() string {
 	switch {
-	case p.Event.Status != "":
+	case p.Schedule() != "":
 		return ""
 	case len(p.Attempts) > 0 && p.Attempts[0].Status == "succeeded":
 		return "good"

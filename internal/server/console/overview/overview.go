@@ -23,7 +23,7 @@ type totals struct {
 // Endpoints returns the total number of endpoints.
 func (s totals) Endpoints() int64 {
 	w := s.Webhooks
-	return w.Healthy + w.Unproven + w.Degraded + w.Failing + w.Paused + w.Disabled
+	return w.Healthy + w.Unproven + w.Degraded + w.Failing + w.Paused + w.Held + w.Disabled
 }
 
 // overviewPage is the data of the console's first page. It has only the verdict if Verdict.Deliveries is nil.
