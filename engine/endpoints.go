@@ -193,7 +193,7 @@ func (e *Engine) PatchTo(ep *surehook.Endpoint, w Webhook) (Patch, error) {
 	return e.editor.PatchTo(ep, w)
 }
 
-// DeleteWebhook deletes an endpoint and its pending deliveries.
+// DeleteWebhook deletes an endpoint, and cancels its pending deliveries.
 func (e *Engine) DeleteWebhook(ctx context.Context, id string, by Actor) error {
 	return e.editor.DeleteWebhook(ctx, id, by)
 }

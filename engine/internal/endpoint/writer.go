@@ -35,7 +35,7 @@ func (w *Writer) Create(ctx context.Context, ep *surehook.Endpoint, limit int, a
 	return w.Config.Change(func() error { return w.Store.CreateEndpoint(ctx, ep, limit, a) })
 }
 
-// Delete deletes an endpoint and its pending deliveries.
+// Delete deletes an endpoint, and cancels its pending deliveries.
 func (w *Writer) Delete(ctx context.Context, id string, a *surehook.AuditEntry) error {
 	return w.Config.Change(func() error { return w.Store.DeleteEndpoint(ctx, id, a) })
 }

@@ -35,6 +35,8 @@ func (r Router) Exclusion(ctx context.Context, ep storage.ScopedEndpoint, ev *su
 		cause = engineparts.SubscriptionChanged
 	case !known:
 		cause = engineparts.FilterUnknown
+	case ep.Deleted: // earlier releases kept no record of what a deletion ended
+		cause = engineparts.Deleted
 	}
 	return engineparts.Exclusion{Cause: cause}
 }
@@ -49,7 +51,7 @@ func mismatch(ep storage.ScopedEndpoint, ev *surehook.Event) (engineparts.Cause,
 		return engineparts.CreatedLater, true
 	case !ev.CanceledAt.IsZero():
 		return engineparts.Canceled, true
-	case ep.Deleted:
+	case ep.Deleted && (ev.Erased || !ep.UpdatedAt.After(ev.CreatedAt)): // an erasure can remove a deleted endpoint's settings
 		return engineparts.Deleted, true
 	case directed && !ep.DisabledAt.IsZero(): // the event may have named this endpoint
 		return engineparts.Disabled, true

@@ -147,10 +147,11 @@ func (j *Jobs) stepUndelivered(ctx context.Context, r *surehook.Replay, end stor
 	step := replayStep{cursor: max(cursor, r.Cursor), scanned: len(page), final: cursor == end.Last}
 	step.partial = !req.Since.IsZero() || !req.Until.IsZero()
 	for _, ev := range page {
-		switch {
+		switch scheduled := ev.ScheduleStatus(j.Finder.StoreNow()) != ""; {
+		case scheduled && ev.status == storage.StatusPending: // it is not late
 		case ev.sendable():
 			step.Keys = append(step.Keys, ev.Key)
-		case ev.ScheduleStatus(j.Finder.StoreNow()) == "":
+		case !scheduled:
 			step.LeftOut = step.LeftOut.Plus(ev.leftOut)
 		}
 	}

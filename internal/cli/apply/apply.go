@@ -34,7 +34,7 @@ reported, and affect the exit code only if --prune removes them.`,
 	f.StringVarP(&path, "file", "f", "", "file to apply (required)")
 	f.BoolVar(&dryRun, "dry-run", false, "print the plan and change nothing")
 	f.BoolVar(&prune, "prune", false, "remove what an earlier apply created and the file's sections no longer list")
-	f.BoolVar(&yes, "yes", false, "confirm --prune, which drops the pending deliveries of removed endpoints")
+	f.BoolVar(&yes, "yes", false, "confirm --prune, which cancels the pending deliveries of removed endpoints")
 	f.BoolVar(&allowBreaking, "allow-breaking", false, "make changes that can break receivers")
 	f.BoolVar(&allowOldSecrets, "allow-old-secrets", false, "let an endpoint sign with a secret that was replaced earlier")
 	_ = cc.MarkFlagRequired("file") // fails only for an undeclared flag

@@ -143,6 +143,9 @@ func disabledRemedy(ctx context.Context, api *client.Client, id string) string {
 	if endpointstate.Decide(endpointstate.Facts{DisabledReason: kit.Deref(endpoint.DisabledReason)}).Ended {
 		return "it cannot be enabled again; create a new endpoint, and send the events to it with surehook endpoints replay"
 	}
+	if endpoint.Ordering == "sequence" { // new events would overtake the failed ones
+		return "surehook endpoints replay " + shell.Arg(id) + " --enable"
+	}
 	return enable
 }
 

@@ -76,7 +76,7 @@ func (f *replayFlags) complete() (err error) {
 	case f.in.Status == undelivered:
 		return nil
 	case f.in.Enable:
-		return kit.Usage("--enable with a time range needs --status undelivered; for other replays, use surehook endpoints update --enable first")
+		return kit.Usage("--enable is only for undelivered events; for other replays, use surehook endpoints update --enable first")
 	case !selected:
 		return kit.Usage("specify the events to replay with --event ID or --since TIME")
 	}

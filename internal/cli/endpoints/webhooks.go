@@ -362,7 +362,7 @@ func hookResumeCmd(c *kit.CLI) *cobra.Command {
 
 func hookDeleteCmd(c *kit.CLI) *cobra.Command {
 	return &cobra.Command{
-		Use: "delete ID", Short: "Delete an endpoint and drop its pending deliveries", Args: kit.Exactly("ID"),
+		Use: "delete ID", Short: "Delete an endpoint and cancel its pending deliveries", Args: kit.Exactly("ID"),
 		RunE: c.Through(func(ctx context.Context, api *client.Client, args []string) error {
 			if err := api.DeleteWebhook(ctx, args[0]); err != nil {
 				return err

@@ -54,7 +54,7 @@ func (s *server) webhooks() {
 		about:   "Omitted fields keep their values, also inside objects such as `limits`. A list, `headers` and `metadata` are replaced as a whole. To remove a setting, name it in `clear`.",
 		example: `{"event_types":["order.*","invoice.paid"]}`}, s.svc.Endpoints.UpdateWebhook)
 	routeNoContent(s, op{method: "DELETE", path: "/v1/webhooks/{id}", spec: operation.DeleteWebhook, tag: tag,
-		summary: "Delete an endpoint", about: "Deletes the endpoint and its pending deliveries."}, s.svc.Endpoints.DeleteWebhook)
+		summary: "Delete an endpoint", about: "Deletes the endpoint, and cancels its pending deliveries."}, s.svc.Endpoints.DeleteWebhook)
 	route(s, op{method: "POST", path: "/v1/webhooks/{id}/rotate-secret", spec: operation.RotateSecret, tag: tag, summary: "Rotate the signing secret",
 		about:   "Requests are signed with both secrets for `overlap_hours`, which gives the receiver time to switch.",
 		example: `{"overlap_hours":24}`}, s.svc.Endpoints.RotateSecret)

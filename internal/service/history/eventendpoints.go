@@ -37,6 +37,8 @@ type EventEndpoint struct {
 
 	// Sendable reports that a replay of the event would pass the endpoint's current subscription.
 	Sendable bool `json:"-"`
+	// Deleted reports that an endpoint without a delivery no longer exists.
+	Deleted bool `json:"-"`
 }
 
 // eventEndpointRow has at least one of its fields.
@@ -165,6 +167,7 @@ func laterChange(ep *storage.ScopedEndpoint, d *surehook.DeliveryView) string {
 func (s *Service) viewNotSent(ep storage.ScopedEndpoint, ev *surehook.Event, why engineparts.Exclusion) EventEndpoint {
 	v := describeEndpoint(ep.Endpoint)
 	v.Status = StatusNotSent
+	v.Deleted = ep.Deleted
 	reason, message := explainExclusion(ep, ev, why)
 	v.Reason = apitypes.NullString(reason)
 	v.Message = apitypes.NullString(message)

@@ -243,19 +243,18 @@ func (l *ledger) replace(t *target) {
 	l.admin.call("DELETE", t.path(), "")
 	t.deleted = true
 	for e, status := range t.runs {
-		switch status {
-		case stateSkipped:
-			delete(t.runs, e)
-		case "pending":
+		if status == "pending" {
 			t.runs[e] = "canceled"
 		}
 	}
 	l.addTarget()
 }
 
-// deleteWithBacklog deletes an endpoint that has pending deliveries.
+// deleteWithBacklog deletes an endpoint that has skipped events and pending deliveries.
 func (l *ledger) deleteWithBacklog() {
 	t := l.addTarget()
+	l.setState(t, true, false)
+	l.publish(2, "a.b", true)
 	l.setState(t, false, true)
 	l.publish(3, "a.b", true)
 	l.replace(t)

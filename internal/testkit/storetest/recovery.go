@@ -48,6 +48,15 @@ func disabledPeriod(e *env) {
 	scope := of(e.s.EndpointsInScope(e.ctx, during, surehook.Viewer{}, surehook.Page{Limit: 9})).in(e)
 	e.same("the scope", each(scope, func(s storage.ScopedEndpoint) []any { return []any{s.ID, !s.DisabledAt.IsZero(), s.CreatedLater} }),
 		[][]any{{ep.ID, true, false}, {later.ID, false, true}})
+
+	e.enable(ep, false)
+	e.clock.Advance(time.Second)
+	again := e.skipped()
+	e.ok(e.s.DeleteEndpoint(e.ctx, ep.ID, nil))
+	e.clock.Advance(time.Second)
+	events := []*surehook.Event{during, after, again, e.skipped()}
+	skips = of(e.s.SkippedWhileDisabled(e.ctx, storage.SkipQuery{Events: events, Subscribed: subscribed})).in(e).ByEvent
+	e.same("the skips after the deletion", each(events, func(ev *surehook.Event) int { return len(skips[ev.Key]) }), []int{1, 0, 1, 0})
 }
 
 func earlierSubscriptions(e *env) {

@@ -51,6 +51,8 @@ func scheduledButEnded(e *env) {
 		listed = append(listed, ev.ID)
 	}
 	e.same("the scheduled events", listed, []string{waiting.ID})
+	failed := func(v surehook.Viewer) int64 { return of(e.s.CountEndpoints(e.ctx, v)).in(e).DeadLetters }
+	e.same("the failures that the publisher and the receiver see", []int64{failed(surehook.Viewer{}), failed(surehook.Viewer{HideScheduled: true})}, []int64{1, 0})
 }
 
 func scheduledArrivals(e *env) {

@@ -44,11 +44,21 @@ func (x activity) CountEndpoints(ctx context.Context, v surehook.Viewer) (out st
 	if err != nil {
 		return out, err
 	}
-	if !v.HideScheduled || out.Pending == 0 {
+	if !v.HideScheduled {
 		return out, nil
 	}
-	scheduled, err := scheduledFor(ctx, x.db, v)
-	out.Pending = max(out.Pending-scheduled, 0) // the two counts are from different snapshots
+	if out.Pending > 0 {
+		scheduled, err := scheduledFor(ctx, x.db, v)
+		if err != nil {
+			return out, err
+		}
+		out.Pending = max(out.Pending-scheduled, 0) // the two counts are from different snapshots
+	}
+	if out.DeadLetters == 0 {
+		return out, nil
+	}
+	early, err := failedEarlyFor(ctx, x.db, v)
+	out.DeadLetters = max(out.DeadLetters-early, 0)
 	return out, err
 }
 

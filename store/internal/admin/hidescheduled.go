@@ -2,6 +2,7 @@ package admin
 
 import (
 	"context"
+	"maps"
 	"slices"
 
 	"github.com/surehook/surehook"
@@ -67,6 +68,32 @@ func scheduledFor(ctx context.Context, db DB, v surehook.Viewer) (int64, error) 
 		}
 		events, err := scheduledAt(tx, set)
 		return int64(len(events)), err
+	})
+}
+
+// maxHiddenFailures limits the events that one count of dead letters looks up, newest first.
+const maxHiddenFailures = 500
+
+// failedEarlyFor counts the dead letters that v may not see yet, because their events failed before
+// their time, as in an erasure.
+func failedEarlyFor(ctx context.Context, db DB, v surehook.Viewer) (int64, error) {
+	return readHistory(ctx, db, func(tx HistoryTx) (n int64, err error) {
+		set, err := visibleWithHistory(tx, v, 0)
+		if err != nil {
+			return 0, err
+		}
+		failed, err := set.highest(tx, deadEvents, AllKeys, maxHiddenFailures)
+		if err != nil {
+			return 0, err
+		}
+		hidden, err := eventsByKey(tx, failed, Query{Conds: `e.deliver_at > (SELECT surehook.clock())`})
+		if err != nil || len(hidden) == 0 {
+			return 0, err
+		}
+		l := Lookup{Table: "dead_letters", Events: slices.Sorted(maps.Keys(hidden)), Columns: `x.event_key`}
+		l.Where.VisibleTo(v, `x.endpoint_key`)
+		err = tx.QueryByEvent(l, []any{new(int64)}, func() { n++ })
+		return n, err
 	})
 }
 

@@ -73,7 +73,10 @@ func disabledDuring(tx Tx, of storage.SkipQuery, first, last int64) (map[int64][
 	if of.Endpoint != 0 {
 		q.Add(`endpoint_key = ?`, of.Endpoint)
 	} else {
-		q.Add(`endpoint_key IN (` + scopeKeys(&q, of.Events, of.For, `e.deleted = false`) + `)`)
+		oldest := slices.MinFunc(of.Events, func(a, b *surehook.Event) int { return a.CreatedAt.Compare(b.CreatedAt) })
+		live := scopeKeys(&q, of.Events, of.For, `e.deleted = false`)
+		deletedSince := scopeKeys(&q, of.Events, of.For, `e.deleted = true AND e.updated_at >= `+q.Arg(oldest.CreatedAt))
+		q.Add(`endpoint_key IN (` + live + ` UNION ALL ` + deletedSince + `)`)
 	}
 	q.Add(`after_key < ? AND last_key >= ?`, last, first)
 	q.VisibleTo(of.For, `endpoint_key`)
