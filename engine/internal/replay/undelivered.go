@@ -50,7 +50,7 @@ func (c *undeliveredCount) run(ctx context.Context, fd *Finder, ep *surehook.End
 	if err != nil {
 		return err
 	}
-	search.enough = func(status string) bool { return c.byStatus[status] > c.limit }
+	search.needed = c.needed
 	for after := int64(0); after < math.MaxInt64; {
 		var page []undeliveredEvent
 		if page, after, err = search.next(ctx, after, math.MaxInt64); err != nil {
@@ -62,12 +62,18 @@ func (c *undeliveredCount) run(ctx context.Context, fd *Finder, ep *surehook.End
 			}
 		}
 	}
+	if c.needed(storage.StatusDeadLetter) == 0 {
+		return nil // the next search would read every dead letter, and change no count
+	}
 	unavailable, err := search.countUnavailable(ctx, search.filter(math.MaxInt64), 0, c.limit)
 	for range unavailable {
 		c.add(storage.StatusDeadLetter, surehook.LeftOut{Unavailable: 1})
 	}
 	return err
 }
+
+// needed returns how many more events of a status would exceed the limit.
+func (c *undeliveredCount) needed(status string) int { return max(c.limit+1-c.byStatus[status], 0) }
 
 func (c *undeliveredCount) add(status string, leftOut surehook.LeftOut) {
 	c.byStatus[status]++
@@ -83,8 +89,8 @@ type undeliveredSearch struct {
 	*selector
 	within  Range
 	horizon time.Time
-	ranges  []keyRange               // of the disabled periods that no job has recovered; ascending and disjoint
-	enough  func(status string) bool // if set, reports that no more events of a status are needed
+	ranges  []keyRange              // of the disabled periods that no job has recovered; ascending and disjoint
+	needed  func(status string) int // if set, returns how many more events of a status the caller wants
 }
 
 // keyRange holds the keys above after, up to and including last.
@@ -132,6 +138,18 @@ func (s *undeliveredSearch) filter(last int64) storage.ReplayFilter {
 	return filter
 }
 
+// readSize returns how many events of a status to read at once. It allows for events that are then dropped.
+func (s *undeliveredSearch) readSize(status string) int {
+	const spare = 50
+	if s.needed == nil {
+		return scanStep
+	}
+	if n := s.needed(status); n > 0 {
+		return min(n+spare, scanStep)
+	}
+	return 0
+}
+
 // next returns the first undelivered events with keys above after and up to last, and the
 // key up to which it has searched. The search is complete when that key is last.
 func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page []undeliveredEvent, searched int64, err error) {
@@ -140,15 +158,16 @@ func (s *undeliveredSearch) next(ctx context.Context, after, last int64) (page [
 		filter := s.filter(min(last, keys.last))
 		filter.Status = status
 		from := max(after, keys.after)
-		if from >= filter.LastKey || s.enough != nil && s.enough(status) {
+		limit := s.readSize(status)
+		if from >= filter.LastKey || limit == 0 {
 			return nil
 		}
-		events, err := s.finder.Store.Replayable(ctx, s.ep.Key, filter, from, scanStep)
+		events, err := s.finder.Store.Replayable(ctx, s.ep.Key, filter, from, limit)
 		for _, ev := range events {
 			page = append(page, undeliveredEvent{judged{Event: ev}, status})
 		}
-		if len(events) == scanStep {
-			last = events[scanStep-1].Key
+		if len(events) == limit {
+			last = events[limit-1].Key
 		}
 		return err
 	}
