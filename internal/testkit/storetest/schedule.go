@@ -17,10 +17,11 @@ var scheduleTests = map[string]func(*env){
 	"DueTimes/a retry from a clock that was ahead is moved back":  clampDueTimes,
 }
 
-func (e *env) scheduled(ep *surehook.Endpoint, delay time.Duration) *surehook.Event {
+// scheduled stores an event that is due in an hour.
+func (e *env) scheduled(ep *surehook.Endpoint) *surehook.Event {
 	e.Helper()
 	ev := e.event()
-	ev.DeliverAt = e.clock.Now().Add(delay)
+	ev.DeliverAt = e.clock.Now().Add(time.Hour)
 	e.ok(e.append(storage.Append{Event: ev, Targets: []storage.Target{{EndpointKey: ep.Key, Inbox: ep.Inbox}}})[0].Err)
 	return ev
 }
@@ -28,7 +29,7 @@ func (e *env) scheduled(ep *surehook.Endpoint, delay time.Duration) *surehook.Ev
 func cancelScheduled(e *env) {
 	ep := e.endpoint()
 	plain := e.publish(false, ep)[0].EventKey
-	canceled, due := e.scheduled(ep, time.Hour), e.scheduled(ep, time.Hour)
+	canceled, due := e.scheduled(ep), e.scheduled(ep)
 	e.same("the unscheduled deliveries", of(e.s.WaitingUnscheduled(e.ctx, ep.Key, 9)).in(e).Deliveries, 1)
 
 	at := of(e.s.CancelEvent(e.ctx, canceled.Key, nil)).in(e)
@@ -43,7 +44,7 @@ func cancelScheduled(e *env) {
 
 func scheduledButEnded(e *env) {
 	ep := e.endpoint()
-	waiting, canceled, erased := e.scheduled(ep, time.Hour), e.scheduled(ep, time.Hour), e.scheduled(ep, time.Hour)
+	waiting, canceled, erased := e.scheduled(ep), e.scheduled(ep), e.scheduled(ep)
 	of(e.s.CancelDeliveries(e.ctx, []storage.CancelTarget{{DeliveryKey: storage.DeliveryKey{Event: canceled.Key, Endpoint: ep.Key}}}, nil)).in(e)
 	e.erase(storage.Erasure{Keys: []int64{erased.Key}}, 9)
 	var listed []string
@@ -57,7 +58,7 @@ func scheduledButEnded(e *env) {
 
 func scheduledArrivals(e *env) {
 	ep := e.endpoint(func(ep *surehook.Endpoint) { ep.URL, ep.Inbox = "", storage.OwnInbox })
-	start, ev := e.clock.Now(), e.scheduled(ep, time.Hour)
+	start, ev := e.clock.Now(), e.scheduled(ep)
 	e.same("the next arrival", of(e.s.NextArrival(e.ctx, ep.Inbox)).in(e), ev.DeliverAt)
 	e.disableFor(ep, surehook.ReasonManual)
 	e.same("before its time", of(e.s.DueWhileDisabled(e.ctx)).in(e), []int64(nil))
