@@ -68,8 +68,13 @@ func TestTheNextAttemptPrefersAnotherAddress(t *testing.T) {
 			first.status.Store(http.StatusOK)
 			second.status.Store(status)
 			want(t, post(t, c, hooks, ""), surehook.Status5xx, "")
-			if res := post(t, c, hooks, ""); res.Code != "" || !res.Reused {
-				t.Errorf("HTTP/2 %t, %d: got %+v, want a success on the first node's open connection", h2, status, res)
+			res := post(t, c, hooks, "")
+			if res.Code != "" || res.Remote.Addr().String() != pub4 {
+				t.Errorf("HTTP/2 %t, %d: got %+v, want a success at the first node", h2, status, res)
+			}
+			// An HTTP/2 connection is closed if a failure arrives before the upload is known to be complete.
+			if !h2 && !res.Reused {
+				t.Errorf("%d: got %+v, want the first node's open connection", status, res)
 			}
 		}
 	}
